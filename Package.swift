@@ -1,7 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Who tells where a library's header is. On Linux the compiler finds it, and every build would complain of a flag in hiredis.pc.
+/// Returns the pkg-config name on macOS only. On Linux the compiler finds the header by itself, and every build would
+/// warn about a flag in hiredis.pc.
 func onMac(_ pkgConfig: String) -> String? {
     #if os(macOS)
         pkgConfig
@@ -10,7 +11,7 @@ func onMac(_ pkgConfig: String) -> String? {
     #endif
 }
 
-/// Tests stand in the folder of their area, by which `scripts/test` finds them.
+/// Each test target is in the folder of its area, which is how `scripts/test` finds it.
 func tests(
     _ name: String, in area: String, _ dependencies: [Target.Dependency], exclude: [String] = [],
     linkerSettings: [LinkerSetting]? = nil
@@ -133,7 +134,7 @@ let package = Package(
             path: "Tests/Support/ReservationStoreConformance"),
         tests("TestSupportTests", in: "Support", ["TestSupport"]),
 
-        // Programs that tests and scripts start, stop and kill. No products.
+        // Tests and scripts start, stop and kill these programs, which are not products.
         .executableTarget(
             name: "lock-worker",
             dependencies: [
@@ -182,7 +183,7 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             exclude: ["Quorum/README.md"],
-            // A test stands before the C library's function, for hiredis too.
+            // A test interposes the C library's `socket`. The export makes hiredis call the test's version too.
             linkerSettings: [.unsafeFlags(["-Xlinker", "--export-dynamic-symbol=socket"], .when(platforms: [.linux]))]),
 
         tests(

@@ -1,8 +1,8 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// The parts of the library that are measured by themselves are `package`, as the compiler was told the name of the root
-/// package: it is made of its folder's.
+/// The parts that are measured in isolation have `package` access, so their benchmarks are compiled under the root
+/// package's name. SwiftPM derives that name from the package's folder.
 let rootPackageName = (Context.packageDirectory.split(separator: "/").dropLast().last ?? "").lowercased()
     .enumerated().map { $1.isLetter || ($1.isNumber && $0 > 0) ? String($1) : "_" }.joined()
 
@@ -20,12 +20,12 @@ let package = Package(
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
     ],
     targets: [
-        // The baselines: loops in C over blocking hiredis, with nothing of the library in them.
+        // The baselines: C loops over blocking hiredis or SQLite, which use no code of the library.
         .target(name: "CRawRedis", linkerSettings: [.linkedLibrary("hiredis")]),
         .target(name: "CRawSQLite", linkerSettings: [.linkedLibrary("sqlite3")]),
-        // Stands between clients and servers for `--round-trip`.
+        // Delays the traffic between clients and servers for `--round-trip`.
         .target(name: "CRelay"),
-        // Watches what the store sends, which only the library's own package may.
+        // Records the statements that the store sends, which needs `package` access to the library.
         .target(
             name: "StoreStatements",
             dependencies: [
@@ -52,11 +52,11 @@ let package = Package(
                 .product(name: "ReservationsPostgreSQL", package: "swift-redis-locks"),
                 .product(name: "ReservationsSQLite", package: "swift-redis-locks"),
             ],
-            // Its tests look inside, and are built as it is measured: optimized.
+            // Its tests use `@testable`, and are built optimized like the code that is measured.
             swiftSettings: [.unsafeFlags(["-enable-testing"], .when(configuration: .release))]
         ),
         .executableTarget(name: "redis-locks-bench", dependencies: ["BenchKit"]),
-        // Stands in front of malloc, write, read and poll; only for the executable that counts them.
+        // Interposes malloc, write, read and poll. Only the executables that count those calls link it.
         .target(name: "CCounters"),
         .target(
             name: "LockParts",
@@ -79,7 +79,7 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-// Only `scripts/bench --micro` needs it, and its plugin takes longer to build than all the rest.
+// Only `scripts/bench --micro` needs this dependency, whose plugin takes longer to build than everything else.
 if Context.environment["REDIS_LOCKS_MICRO"] != nil {
     package.dependencies.append(.package(url: "https://github.com/ordo-one/benchmark", from: "1.38.1", traits: []))
     package.targets.append(

@@ -3,16 +3,17 @@
 
 set -euo pipefail
 
-# With a CDPATH, which some have in their environment, cd may go elsewhere, and prints where it went.
+# If the user has set CDPATH, cd may go to another directory, and prints its path.
 ROOT=$(CDPATH='' cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd -P)
 export ROOT
-# Servers that tests start on this machine cannot be reached by a proxy.
+# A proxy cannot reach the servers that tests start on this machine.
 no_proxy=${no_proxy:-${NO_PROXY-}}
-# An asterisk means everything only where it stands alone.
+# An asterisk matches all hosts only if it is the whole value.
 [[ $no_proxy == '*' ]] || no_proxy+=,localhost,127.0.0.1,::1
 export no_proxy
 
-# The scripts read this build system's folders. The default of Swift 6.4 has others, and cannot link Foundation statically.
+# The scripts rely on this build system's folder layout. The default of Swift 6.4 has another layout, and cannot link
+# Foundation statically.
 build_system=(--build-system native)
 
 # Compiling each module as a whole, with line tables only, saves a third to a half of a first build, but it is not incremental.
@@ -48,28 +49,28 @@ die() {
     exit 1
 }
 
-# uninterrupted COMMAND...: for what cleans up at the end of a script; a second Ctrl-C would stop it half-way.
+# uninterrupted COMMAND...: runs a script's cleanup with signals ignored, so that a second Ctrl-C cannot stop it.
 uninterrupted() {
     trap '' INT TERM HUP
     "$@"
 }
 
-# Puts on the disk what has been built. Else that would go there while servers run, and on a slow disk they would stand still.
+# Flushes build output to disk. Otherwise it would be written while servers run, and would stall them on a slow disk.
 settle_disk() {
     if command -v timeout >/dev/null; then timeout 300 sync || true; else sync; fi
 }
 
-# The files of the project that match the patterns: committed ones, and new ones that are not ignored.
+# Prints the project's files that match the patterns: committed files, and new ones that git does not ignore.
 project_files() {
     if git -C "$ROOT" rev-parse --git-dir >/dev/null 2>&1; then
-        # A file that was deleted but not yet committed is listed, too.
+        # git also lists files whose deletion is not committed yet.
         (cd "$ROOT" && git ls-files -co --exclude-standard -- "$@" | while IFS= read -r file; do
             if [[ -f $file ]]; then printf '%s\n' "$file"; fi
         done)
     else
         local pattern
         for pattern in "$@"; do
-            # Without what tools leave behind, which git is told to ignore.
+            # Skip the generated files that git would ignore.
             (cd "$ROOT" && find . \( -name '.build*' -o -name .swiftpm -o -name Package.resolved -o -name __pycache__ -o -path ./Shop \) -prune \
                 -o -type f -path "./$pattern" -print) |
                 sed 's|^\./||'
@@ -77,17 +78,17 @@ project_files() {
     fi
 }
 
-# The versions that have been released, one on a line, oldest first.
+# Prints the released versions, one per line, oldest first.
 releases() {
     awk '!/^#/ { print $1 }' "$ROOT/Tests/Compatibility/Released/releases.txt"
 }
 
-# Nothing but Swift and git is expected to be there before.
+# Swift and git are the only tools that the user must install beforehand.
 require_swift() {
     command -v swift >/dev/null ||
         die "Swift is missing. Install Swift 6.2 or newer from https://www.swift.org/install and try again."
     local version
-    # What it complains of, a missing library for one, is all that there is to go by.
+    # Swift's own error message, for example about a missing library, is the user's only clue.
     version=$(swift --version 2>&1) || die "Swift does not start: $version"
     version=$(sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' <<<"$version")
     version=${version%%$'\n'*}
@@ -104,7 +105,7 @@ without_build_noise() {
         case $line in
             'remark: Incremental compilation has been disabled'*) continue ;;
             '    '*/checkouts/*/CMakeLists.txt) continue ;;
-            # This warning is followed by a list of files, and is printed with the first one that is no noise.
+            # A list of files follows this warning. Print the warning only with the first file that is not filtered out.
             'warning: '*' which are unhandled; '*)
                 heading=$line$'\n'
                 continue
@@ -119,17 +120,17 @@ without_build_noise() {
     printf '%s' "$erase"
 }
 
-# swift_build ARGUMENT...: `swift build`, which does not go on when a signal has ended the script.
+# swift_build ARGUMENT...: runs `swift build`, and stops the build if a signal ends the script.
 swift_build() {
     local status=0
     trap 'end_build INT' INT
     trap 'end_build TERM' TERM
     trap 'end_build HUP' HUP
-    # In the background, for a trap waits until a command in the foreground has ended. Unless told, it would ignore SIGINT there, and
-    # have no standard input.
+    # Run in the background, because a trap waits until a foreground command has ended. By default, a background command
+    # would ignore SIGINT and have no standard input.
     (
         trap - INT QUIT
-        # Sent to the whole group, these would end it alone, and leave its compilers.
+        # If sent to the whole process group, these signals would kill `swift build` but leave its compilers running.
         trap '' TERM HUP
         exec swift build "${build_system[@]}" "$@"
     ) <&0 2>&1 | (
@@ -141,34 +142,36 @@ swift_build() {
     return "$status"
 }
 
-# example_program PRODUCT: makes a debug build of it, and sets `program` to its path.
+# example_program PRODUCT: makes a debug build of a product of Examples, and sets `program` to its path.
 example_program() {
     swift_build "${debug_examples[@]}" --product "$1" >&2
     # shellcheck disable=SC2034 # for the caller
     program=$(swift build "${debug_examples[@]}" --show-bin-path)/$1
 }
 
-# optimized_program PACKAGE PRODUCT: builds it and sets `program` to its path. scripts/test names the folder of a build of its own instead.
+# optimized_program PACKAGE PRODUCT: makes a release build, and sets `program` to its path. If scripts/test has set
+# REDIS_LOCKS_PROGRAMS, it uses the program in that folder instead.
 optimized_program() {
     # shellcheck disable=SC2034 # for the caller
     program=${REDIS_LOCKS_PROGRAMS:-$ROOT/$1/.build/release}/$2
     [[ -n ${REDIS_LOCKS_PROGRAMS-} ]] || swift_build -c release --package-path "$ROOT/$1" --product "$2" >&2
 }
 
-# end_build SIGNAL: ends the build by a SIGINT, with which it takes its compilers along, and then the script by SIGNAL.
+# end_build SIGNAL: stops the build with SIGINT, which also stops its compilers, and then ends the script with SIGNAL.
 end_build() {
     local build
     trap '' INT TERM HUP
     build=$(jobs -rp)
     kill -s INT "$build" 2>/dev/null || true
-    # $! is the filter of its output.
+    # $! is the process that filters the build's output.
     while kill -0 "$build" 2>/dev/null || kill -0 "$!" 2>/dev/null; do sleep 0.05; done
     trap - INT TERM HUP
     kill -s "$1" "$$"
 }
 
-# require_packages NAME...: of redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind,
-# eslint, tsc, luacheck, pgbouncer, curl. Installs what is missing and says so.
+# require_packages NAME...: installs those of the named packages that are missing, and says so. The names are:
+# redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind, eslint,
+# tsc, luacheck, pgbouncer, curl.
 require_packages() {
     local name missing=() formulae=()
     for name in "$@"; do
@@ -247,13 +250,13 @@ require_packages() {
                 formulae+=(valgrind)
                 ;;
             cc)
-                # By this name, for spin calls it, too.
+                # spin calls the compiler by the name gcc.
                 command -v gcc >/dev/null && continue
                 missing+=(gcc libc6-dev)
                 formulae+=(gcc)
                 ;;
             eslint)
-                # Debian's, for one from npm may be of a version that reads another kind of configuration.
+                # Require Debian's ESLint, because a version from npm may expect another configuration format.
                 [[ -d /usr/share/nodejs/eslint ]] && continue
                 missing+=(eslint)
                 formulae+=(eslint)
@@ -280,19 +283,19 @@ require_packages() {
         sudo=(sudo)
     fi
     say "Installing with apt-get: ${missing[*]}"
-    # In a shell of its own, so that its trap runs whatever happens.
+    # Use a subshell, so that the function's EXIT trap always runs.
     (apt_install "${missing[@]}") || die "apt-get could not install: ${missing[*]}"
 }
 
-# Where Debian asks whether a service may be started. Tests have one of their own.
+# Debian runs this program to decide whether a service may start. Tests override the path.
 service_policy=${REDIS_LOCKS_SERVICE_POLICY:-/usr/sbin/policy-rc.d}
 
-# Installs packages, without starting the services that they bring: a policy that forbids it stands for the duration.
-# One that is there already is left alone; it is the machine's owner's.
-# It is called where the shell does not stop at a failure by itself: each step says what becomes of its own.
+# Installs packages without starting their services, which a temporary policy file forbids. An existing policy file
+# belongs to the machine's owner, and is left alone.
+# `set -e` has no effect where this function is called, so each step handles its own failure.
 apt_install() {
-    # One script at a time, for whoever is ready first takes the policy away. What is started here does not inherit the
-    # lock, for it may stay.
+    # Only one script may install at a time, because the first to finish removes the policy file. The apt commands do
+    # not inherit the lock, because they may start processes that keep running.
     exec 7<"${service_policy%/*}" || return
     if ! flock -n 7; then
         say 'Waiting for another script that installs packages.'
@@ -306,14 +309,14 @@ apt_install() {
             "${sudo[@]+"${sudo[@]}"}" tee "$service_policy" >/dev/null || return
         "${sudo[@]+"${sudo[@]}"}" chmod 755 "$service_policy" || return
     fi
-    # On Ubuntu, needrestart would restart the machine's own servers when a library of theirs is new.
+    # On Ubuntu, needrestart would restart the machine's own servers when one of their libraries is upgraded.
     local apt=("${sudo[@]+"${sudo[@]}"}" env DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -qq -o Dpkg::Use-Pty=0 -o DPkg::Lock::Timeout=300)
-    # Without one of its sources, somebody's own that is gone for one, the lists may still have what is missing here.
+    # Even if one source fails, such as a third-party repository that is gone, the lists may have the packages.
     update_lists 7<&- || say 'apt-get update failed (see above); going on with the lists that are there.'
     "${apt[@]}" install -y --no-install-recommends "$@" </dev/null >&2 7<&-
 }
 
-# A new machine updates its lists by itself, and apt-get does not wait for that, whatever its options say.
+# Retries while the lists are locked. A new machine updates them by itself, and no option makes apt-get wait for that.
 update_lists() {
     local said status end=$((SECONDS + 300))
     while true; do

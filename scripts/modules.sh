@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of lib.sh
-# For scripts that read the root package's modules, after lib.sh. They use what `swift build` has made, and build nothing of their own.
+# Helpers for scripts that read the root package's modules. Source this file after lib.sh. The helpers reuse the shared
+# debug build.
 
 # Brings the modules up to date, and sets module_options to what a compiler needs to import them.
 find_modules() {
@@ -12,7 +13,8 @@ find_modules() {
     done
 }
 
-# symbol_graph MODULE FOLDER: writes its public symbols there. `swift package dump-symbol-graph` would do so for every test, too.
+# symbol_graph MODULE FOLDER: writes the module's public symbols to FOLDER. `swift package dump-symbol-graph` would
+# process every test target too.
 symbol_graph() {
     local target sdk=()
     target=$(swift -print-target-info | sed -n 's/^    "triple": "\(.*\)",$/\1/p')

@@ -24,7 +24,7 @@ jobs:
           || '["ci"]') }}
     container:
       image: swift:6.3-bookworm
-      # Tests write into /dev/shm where it has 4 GB and may hold programs. The init reaps the processes that they orphan.
+      # Tests write to /dev/shm if it has 4 GB and allows executables. The init process reaps their orphans.
       options: --init --tmpfs /dev/shm:rw,exec,size=6g
     steps:
       - uses: actions/checkout@v5

@@ -1,4 +1,4 @@
-"""Draws the lines of `scripts/bench --json`: an SVG file for each workload and figure. Run by scripts/bench-charts."""
+"""Draws the output of `scripts/bench --json` as one SVG file per workload and figure. Run by scripts/bench-charts."""
 
 import json
 import re
@@ -12,14 +12,14 @@ from matplotlib.figure import Figure
 
 Row = dict[str, Any]
 
-# The field of a row, the end of the file's name, and the title of the axis.
+# Each entry has a row's field, the suffix of the file name, and the title of the axis.
 BARS = [
     ("ops_per_s", "throughput", "{unit}s per second"),
     ("p99_us", "latency", "99th percentile, µs"),
     ("least_share", "share", "share of the poorest process (1 is fair)"),
     ("longest_wait_ms", "wait", "longest wait, ms"),
 ]
-# What became of the buyers of a flash sale; together they are all of them.
+# The outcomes of a flash sale. Each buyer has exactly one of them.
 OUTCOMES = [("sold", "bought"), ("told_sold_out", "told that it is sold out"), ("turned_away", "turned away"), ("dropped", "dropped")]
 LIBRARY, BASELINE = "#2a6fb0", "#9a9a9a"
 
@@ -51,7 +51,7 @@ def distance(row: Row) -> str:
 
 
 def panels(title: str, rows: list[Row], height: float) -> tuple[Figure, list[tuple[Any, list[Row]]]]:
-    """A panel for each round trip, with its own scale: they are orders of magnitude apart."""
+    """Creates one panel per round trip. Each has its own scale, because the values differ by orders of magnitude."""
     groups = grouped(rows, distance)
     figure = Figure(figsize=(8, 0.4 + height * len(groups)), layout="constrained")
     figure.suptitle(title + (" (a quick run)" if rows[0].get("quick") else ""))
@@ -73,7 +73,7 @@ def bar_panels(title: str, rows: list[Row]) -> tuple[Figure, list[tuple[Any, lis
 
 
 def bars(title: str, rows: list[Row], field: str, axis: str) -> Figure:
-    """The median of the rounds, with whiskers from the least to the greatest."""
+    """Draws the median of the rounds, with whiskers from the minimum to the maximum."""
     figure, parts = bar_panels(title, rows)
     for panel, own in parts:
         values = [row[field] for row in own]
@@ -115,12 +115,12 @@ def curves(title: str, rows: list[Row]) -> Figure:
 
 
 def charts(workload: str, rows: list[Row]) -> Iterator[tuple[str, Figure]]:
-    """Each chart of a workload, with the end of its file's name."""
+    """Yields each chart of a workload, with the suffix of its file name."""
     for axis, own in grouped([row for row in rows if "curve" in row], lambda row: str(row["axis"])).items():
         yield f"by-{axis}", curves(workload, own)
     if sales := [row for row in rows if "buyers" in row]:
         yield "buyers", buyers(workload, sales)
-    # The baselines of a workload with curves have no point on them, and say nothing by themselves.
+    # A workload with curves gets no bar charts: its baselines are not on the curves, and mean nothing alone.
     if workload != "fairness" and any("curve" in row for row in rows):
         return
     for field, name, axis in BARS:
@@ -131,7 +131,7 @@ def charts(workload: str, rows: list[Row]) -> Iterator[tuple[str, Figure]]:
 def main(source: Path, folder: Path) -> None:
     rows = read(source)
     folder.mkdir(parents=True, exist_ok=True)
-    # Text stays text, and the same rows give the same file.
+    # Keep text as text in the SVG, and make the output reproducible.
     matplotlib.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "charts"})
     for workload, own in grouped(rows, lambda row: str(row["workload"])).items():
         for name, figure in charts(workload, own):

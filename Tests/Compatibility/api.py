@@ -14,14 +14,14 @@ from typing import Any
 
 Symbol = dict[str, Any]
 
-# The words by which an enum's documentation announces new cases.
+# An enum's documentation uses this phrase to announce that cases may be added.
 ANNOUNCEMENT = "New cases may come"
-# The compiler adds these by itself, in some versions.
+# Some compiler versions add these conformances implicitly.
 IMPLICIT_PROTOCOLS = {"Swift.Copyable", "Swift.Escapable", "Swift.SendableMetatype"}
 
 
 def declaration(symbol: Symbol) -> str:
-    """Without what no caller depends on: the inner names of parameters, and whether a result may be ignored."""
+    """Returns the declaration without internal parameter names and @discardableResult, which no caller needs."""
     fragments = symbol["declarationFragments"]
     text = "".join(part["spelling"] for part in fragments if part["kind"] != "internalParam")
     text = " ".join(text.replace("@discardableResult", "").split()).replace(" :", ":")
@@ -32,7 +32,7 @@ def declaration(symbol: Symbol) -> str:
 
 
 def signature(symbol: Symbol) -> str:
-    """Without default values, which a requirement cannot have."""
+    """Returns the declaration without default values, which a protocol requirement cannot have."""
     return re.sub(r" = (\([^()]*\)|[^,()])*", "", declaration(symbol))
 
 
@@ -40,7 +40,7 @@ def facts_of(symbol: Symbol) -> Iterator[str]:
     text = declaration(symbol)
     kind = symbol["kind"]["identifier"]
     if kind in ("swift.property", "swift.type.property", "swift.var"):
-        # Stored or computed is all the same to a caller.
+        # A caller cannot tell a stored property from a computed one.
         yield re.sub(r"\blet\b", "var", re.sub(r" \{ get( set)? \}", "", text), count=1)
         if not re.search(r"\blet\b|\{ get(?! set)", text):
             yield "can be set"
@@ -53,13 +53,13 @@ def facts_of(symbol: Symbol) -> Iterator[str]:
 
 
 def api(files: list[str]) -> set[str]:
-    """One line for each fact: `Type.member: fact`."""
+    """Returns one line for each fact, in the form `Type.member: fact`."""
     graphs = [json.loads(Path(file).read_text(encoding="utf-8")) for file in files]
     symbols = {
         symbol["identifier"]["precise"]: symbol
         for graph in graphs
         for symbol in graph["symbols"]
-        # What a type inherits from a protocol follows from its conformance.
+        # Members that a type inherits from a protocol are implied by its conformance.
         if "::SYNTHESIZED::" not in symbol["identifier"]["precise"]
     }
     names = {identifier: ".".join(symbol["pathComponents"]) for identifier, symbol in symbols.items()}
@@ -73,7 +73,7 @@ def api(files: list[str]) -> set[str]:
         elif relation["kind"] == "requirementOf":
             lines.add(f"{names[source]}: requirement {declaration(symbols[source])}")
         elif relation["kind"] == "defaultImplementationOf" and source in names and target in names:
-            # The compiler goes by the name alone: it also counts other overloads, and extensions for some types only.
+            # The compiler matches by name only, so it also reports other overloads and constrained extensions.
             if signature(symbols[source]) == signature(symbols[target]):
                 lines.add(f"{names[target]}: default for {declaration(symbols[target])}")
     return lines
@@ -110,7 +110,7 @@ def breaks(released: set[str], current: set[str]) -> Iterator[str]:
 
 
 def additions(released: set[str], current: set[str]) -> set[str]:
-    """An enum that was released closed stays so, whatever its documentation says later."""
+    """Returns the new facts. An enum that was released closed stays closed, even if its documentation changes."""
     known = {line.partition(": ")[0] for line in released}
     return current - released - {f"{name}: may get new cases" for name in known}
 

@@ -19,7 +19,7 @@ SEEDS = range(150)
 PAST = ["2020-03-04", "2021-11-25 10:00:00", ""]
 FUTURE = ["2091-03-04", "2091-11-25 19:30"]
 
-# Further columns that change no sale, with the cells from which each row draws one.
+# Extra columns that do not affect what is sold, each with the values from which a row picks one at random.
 ORDINARY = {
     "shop": {
         "price": ["9.90", "120.0000"], "Barcode": ["4006381333931", ""], "weight": ["0.250", "1.000"],

@@ -1,6 +1,7 @@
 // swift-format-ignore-file: AllPublicDeclarationsHaveDocumentation
 
-// What the manual's fragments take for granted. A block that imports something is a whole program, and gets none of it.
+// The manual's code fragments assume these declarations. A block with an import is a whole program, and gets none of
+// them.
 @_exported import Foundation
 @_exported import Logging
 @_exported import RedisLocks

@@ -27,7 +27,7 @@ def files(folder, suffix):
 
 
 def prose(page):
-    """The page without its code, whose lines are kept empty."""
+    """Returns the page with its code blocks replaced by empty lines, so that line numbers stay the same."""
     return FENCED.sub(lambda block: "\n" * block[0].count("\n"), page.read_text(encoding="utf-8"))
 
 
@@ -36,7 +36,7 @@ def place(path, match):
 
 
 def anchors(page):
-    """As GitHub names the headings."""
+    """Returns the anchors that GitHub generates for the page's headings."""
     headings = re.findall(r"^#+ (.*)$", prose(page), re.M)
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
@@ -55,7 +55,7 @@ def links():
     for page in files(Path(), ".md"):
         for link in re.finditer(r"\]\((?!\w+:)([^)\s]+)", prose(page)):
             yield place(page, link), follow(link[1], page)
-    # Documentation comments name pages from the root.
+    # Paths in documentation comments are relative to the repository's root.
     for source in [*files(Path("Sources"), ".swift"), *files(Path("Sources"), ".md")]:
         for link in re.finditer(r"`(docs/[^`]+)`", source.read_text(encoding="utf-8")):
             yield place(source, link), follow(link[1], Path("README.md"))

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs Alembic into an environment that is gone afterwards, and lets it run the printed migration.
+# Installs Alembic into a temporary virtual environment, and runs the printed migration with it.
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 require_packages python postgresql

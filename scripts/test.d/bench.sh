@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests of scripts/bench: a quick run, what it writes, and the limits of what an operation may ask for. No time is judged.
+# Tests scripts/bench: quick runs, their output files, and the counter limits of each operation. Speed is not checked.
 # Ends with "N passed, N failed".
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
@@ -27,7 +27,7 @@ refuses() {
     ! "$@" && grep -q "$expected" "$work/log"
 }
 
-# Every field that readers of the lines rely on, and a ratio of the baseline to itself.
+# Checks that each row has the fields that its readers rely on, and that the baseline's ratio to itself is 1.
 json_is_right() {
     python3 - "$work/run.json" <<'PYTHON'
 import json, sys
@@ -40,7 +40,7 @@ for row in rows:
     assert not set(fields) - set(row), set(fields) - set(row)
     assert row["workload"] == "a" and row["errors"] == 0, row
     assert abs(row["commands_per_op"] - 2) < 0.01, row
-    # In so short a time there may be too few pairs for the last percentiles.
+    # A quick run may have too few pairs for the highest percentiles.
     percentiles = [row[name] for name in ("p50_us", "p99_us", "p999_us") if row[name] is not None]
     assert row["ops_per_s"] > 0 and 0 < percentiles[0] and percentiles == sorted(percentiles), row
     # Lower bounds, which hold on any machine: a pair is two round trips.
@@ -52,7 +52,7 @@ assert next(row for row in rows if row["impl"] == "raw")["ratio_to_raw"] == 1
 PYTHON
 }
 
-# Everybody who contended was counted, no process was left out, and what nobody asked for was not asked.
+# Checks that all contenders and processes were counted, and that idle waiters sent no commands.
 contention_is_right() {
     python3 - "$work/contention.json" <<'PYTHON'
 import json, sys
@@ -60,13 +60,13 @@ rows = [json.loads(line) for line in open(sys.argv[1])]
 find = lambda workload, impl, nodes=1: next(
     row for row in rows if (row["workload"], row["nodes"]) == (workload, nodes) and row["impl"].startswith(impl))
 assert {row["errors"] for row in rows} == {0}, rows
-# A lease that is passed on is no pair of a raw loop.
+# A hand-off is not comparable to an acquire and release of the raw loop.
 assert {row["ratio_to_raw"] for row in rows} == {None}, rows
 for nodes in (1, 5):
     assert find("hand-off", "library, no hand-off", nodes)["commands_per_op"] > find("hand-off", "library, withLock", nodes)["commands_per_op"]
     assert find("hand-off", "library, withLock", nodes)["owner_changes_per_s"] > 0
     owners = find("many-processes", "library", nodes)
-    # In so short a time one process may have had it all.
+    # In a quick run, one process may have held the lock the whole time.
     assert owners["owner_changes_per_s"] >= owners["process_changes_per_s"] >= 0, owners
     assert owners["owner_changes_to_raw"] > 0 and 0 <= owners["least_share"] <= 1, owners
     assert find("many-processes", "raw", nodes)["ops_per_s"] > 0
@@ -84,7 +84,7 @@ assert find("many-waiters", "library, renewed")["cancel_ms"] > 0
 PYTHON
 }
 
-# The library stands beside both loops, and the rows of a curve say where they are on it.
+# Checks that the library has a ratio to both C loops, and that the rows of each curve name their axis.
 others_are_right() {
     python3 - "$work/others.json" <<'PYTHON'
 import json, sys
@@ -99,7 +99,7 @@ assert {row["axis"] for row in rows if row["workload"] == "scale"} == {"nodes", 
 PYTHON
 }
 
-# One page: well-formed charts, and nothing that a browser would fetch.
+# Checks that the page's charts are well-formed, and that the page loads no external resources.
 html_is_right() {
     python3 - "$work/run.html" <<'PYTHON'
 import base64, re, sys, xml.dom.minidom
@@ -115,7 +115,7 @@ assert page.count("<tr>") >= 4
 PYTHON
 }
 
-# Another library that cannot lock at all has errors, and no pairs. A stub stands in for redis-py.
+# Checks that a peer library that cannot lock reports errors and no pairs. A stub replaces redis-py.
 peer_errors_are_counted() {
     mkdir -p "$work/stub"
     cat >"$work/stub/redis.py" <<'PYTHON'
@@ -136,7 +136,7 @@ assert report["errors"] == 2 and report["by_worker"] == [0, 0] and "refused" in 
 PYTHON
 }
 
-# A harness that is gone closes the input: nobody waits for the rest of the round.
+# The peer's input closes when the harness ends. The peer must then exit without finishing the round.
 peer_ends_with_its_input() {
     local status=0
     mkdir -p "$work/idle"
@@ -156,34 +156,34 @@ PYTHON
     [[ $status -eq 1 ]]
 }
 
-# What is to be written is named as seen from where the script is called.
+# The paths of output files are relative to the caller's directory.
 from_elsewhere() {
     (cd "$work" && "$bench" --quick --only a --json "$work/run.json" --markdown=run.md)
 }
 
-check 'a quick run of one workload, by its former name' from_elsewhere
-check 'its lines of JSON' json_is_right
-check 'its table in Markdown' grep -qE '^\| raw \|' "$work/run.md"
-check 'a quick run of what contends' \
+check 'a quick run accepts the former name of a workload' from_elsewhere
+check 'the JSON rows of a quick run have all fields, with plausible values' json_is_right
+check 'the Markdown table of a quick run has a row for the raw loop' grep -qE '^\| raw \|' "$work/run.md"
+check 'a quick run of the contention workloads succeeds' \
     "$bench" --quick --only hand-off --only many-processes --only contention --only wake-up --only many-waiters \
     --json "$work/contention.json"
-check 'its lines of JSON, with changes of owner' contention_is_right
-check 'a quick run of the other workloads of locks' \
+check 'the JSON rows of the contention workloads count the changes of owner' contention_is_right
+check 'a quick run of the remaining lock workloads succeeds' \
     "$bench" --quick --only many-tasks --only many-tasks-redlock --only renewal --only stopped-node --only fencing \
     --only scale --round-trip 0 --html "$work/run.html" --charts "$work" --json "$work/others.json"
-check 'its lines of JSON, with both raw loops' others_are_right
-check 'its charts, each in a file' grep -q '>library, withLock<' "$work/many-tasks-throughput.svg"
-check 'its curves, each in a file' grep -q '>names<' "$work/scale-by-names.svg"
-check 'its page' html_is_right
-check 'errors of another library' peer_errors_are_counted
-check 'another library ends with the harness' peer_ends_with_its_input
+check 'the JSON rows compare the library with both C loops' others_are_right
+check '--charts writes each bar chart to a file' grep -q '>library, withLock<' "$work/many-tasks-throughput.svg"
+check '--charts writes each line chart to a file' grep -q '>names<' "$work/scale-by-names.svg"
+check '--html writes a self-contained page with well-formed charts' html_is_right
+check 'the errors of a peer library are counted' peer_errors_are_counted
+check 'a peer library exits when the harness closes its input' peer_ends_with_its_input
 expected='There is no workload nonsense'
 check 'an unknown workload is refused' refuses "$bench" --only nonsense
 expected='is no commit of this repository'
 check 'an unknown commit is refused' refuses "$bench" --against nonsense
 expected='cannot be reached'
-check 'a server that is not there is named' refuses "$bench" --quick --only a --node redis://127.0.0.1:1
-check 'no operation asks for more than its limit' "$bench" --counters
+check 'a run with an unreachable server fails and says so' refuses "$bench" --quick --only a --node redis://127.0.0.1:1
+check 'no operation exceeds its counter limits' "$bench" --counters
 
 echo "$passed passed, $failed failed"
 [[ $failed -eq 0 ]]

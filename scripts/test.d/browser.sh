@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
-# The page in a real browser: Chromium, driven from Python in an environment that is gone afterwards. Screenshots stay in
-# .build-browser/ or where BROWSER_OUTPUT says.
+# Tests the pages in Chromium, which Python drives from a temporary virtual environment. Screenshots are saved in
+# .build-browser/, or in BROWSER_OUTPUT if that is set.
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 require_swift
 require_packages redis-server hiredis openssl sqlite libpq python
 [[ -n ${CHROMIUM-} ]] || require_packages chromium
 cd "$ROOT"
-# Exported for the work on this machine, they are no place for tests.
+# These variables may name real servers, which tests must not use.
 unset REDISLOCK_NODES RESERVATION_STORE RESERVATION_ADMIN_TOKEN
 
 example_program reservation-service
 RESERVATION_SERVICE=$program
 [[ -n ${CHROMIUM-} ]] || CHROMIUM=$(command -v chromium || command -v google-chrome || command -v chromium-browser) ||
     die 'Chromium is missing: set CHROMIUM to where it is, or install it'
-# Another folder may have pictures of somebody's own.
+# Clear only the default folder. A folder that the user names may contain other images.
 if [[ -z ${BROWSER_OUTPUT-} ]]; then
     BROWSER_OUTPUT=$ROOT/.build-browser
     rm -f "$BROWSER_OUTPUT"/*.png

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of lib.sh and phases.sh
-# For scripts/test: what its phases need is built once, by one job that runs ahead of them at a lower priority. Tests wait for servers
-# and timers most of the time, and leave it the processors.
+# For scripts/test: one background job builds everything that the phases need, ahead of them and at a lower priority.
+# Tests mostly wait for servers and timers, which leaves the processors free for that job.
 
 # build_tests PACKAGE: builds the tests that the manifest has kept, and only what they depend on.
 build_tests() {
@@ -14,7 +14,7 @@ build_tests() {
 build_root_first_tier() (select_first_tier "$library_tests" && build_tests .)
 build_examples_first_tier() (select_first_tier "$examples_tests" && build_tests Examples)
 
-# Areas of one package share a program of tests, so one build has the targets of all chosen areas.
+# The areas of one package share a test executable, so one build includes the targets of all chosen areas.
 build_root_unit() {
     local targets=''
     if is_chosen locks; then targets+=ReactorTests,RedisLocksTests,RedisLocksTestingTests,HistoryTests,SimulationTests,; fi
@@ -55,13 +55,14 @@ build_older_fleets() {
 build_released_services() { Tests/Compatibility/imports --build; }
 older_releases() { releases | sed '$d'; }
 
-# With the trait of the packages that follow in the same folder.
+# Builds with the trait TLS, like the other packages that share this build folder.
 build_workers() { optimize . --product lock-worker --traits TLS && optimize . --product reservation-worker --traits TLS; }
 build_redislock() { optimize Examples --product redislock; }
 build_service() { optimize Examples; }
 build_harness() { optimize Benchmarks --build-tests; }
 
-# optimize PACKAGE ARGUMENT...: plans anew, or SwiftPM may follow the plan of the package that was in the folder before.
+# optimize PACKAGE ARGUMENT...: makes a release build with a new build plan. Otherwise SwiftPM may reuse the plan of the
+# previous package in the same folder.
 optimize() {
     build --scratch-path "$optimized_folder" -c release --package-path "$1" --disable-build-manifest-caching \
         "${build_system[@]}" "${@:2}"
@@ -86,7 +87,8 @@ build() {
     fi
 }
 
-# The compiler warns only while it compiles a file, and keeps what it said in a .dia file. Touched, the file is compiled again.
+# The compiler warns only while it compiles a file, and saves the warnings in a .dia file. Touch each file that has
+# warnings, so that it is compiled again.
 repeat_warnings() {
     local diagnostics source
     [[ -d $1 ]] || return 0
@@ -119,7 +121,7 @@ each_phase() {
     "$1"
 }
 
-# plan_build AREAS BUILD ...: takes note of what a phase needs.
+# plan_build AREAS BUILD ...: records the build that a phase needs.
 plan_build() {
     if is_chosen "$1" && [[ $2 != - && "$builds " != *" $2 "* ]]; then builds+=" $2"; fi
 }
@@ -147,7 +149,7 @@ await_all_builds() {
     wait "$builder" || true
 }
 
-# await_build BUILD: has its status, and prints what it said if it failed: once, however many phases need it.
+# await_build BUILD: returns the build's status. Prints the log of a failed build once, even if several phases need it.
 await_build() {
     [[ $1 != - ]] || return 0
     while [[ ! -e $logs/$1.status ]] && kill -0 "$builder" 2>/dev/null; do sleep 0.2; done
@@ -156,7 +158,7 @@ await_build() {
     status=$(<"$logs/$1.status")
     if [[ $status -ne 0 ]]; then
         cat "$logs/$1.log"
-        # 77: it cannot be built in this copy of the project, and its log says why.
+        # Status 77 means that the build is impossible in this copy of the project. Its log says why.
         [[ $status -eq 77 ]] || echo "The build '$1' has failed: see above." >"$logs/$1.log"
     fi
     return "$status"

@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
 # For scripts/test: how its phases run tests and programs.
 
-# Tests that need short real times have this at the end of their function's name.
+# Tests that depend on short real-time intervals have this suffix in their function's name.
 real_time=InRealTime
 
-# How many tests run at once. Tests/Support/CTestDefaults has the reason, and the lower limit of a bare `swift test`.
+# How many tests run at once. Tests/Support/CTestDefaults explains why, and sets a lower limit for a bare `swift test`.
 width=8
 
 # swift_test ARGUMENT...: runs tests that have been built.
@@ -12,8 +12,8 @@ swift_test() {
     launch_tests swift test --skip-build --disable-xctest "${build_system[@]}" "$@"
 }
 
-# test_package PACKAGE ARGUMENT...: runs the debug build of a package's tests. On Linux it starts their program itself, because
-# `swift test` would first compile all manifests again, as it does whenever the environment has changed.
+# test_package PACKAGE ARGUMENT...: runs the debug build of a package's tests. On Linux it starts the test executable
+# directly, because `swift test` recompiles all manifests whenever the environment has changed.
 test_package() (
     cd "$1" || return
     if [[ $(uname) == Linux ]]; then
@@ -33,7 +33,7 @@ run_tests() {
     test_package "$@" --xunit-output "$(mktemp -d "$logs/results.XXXXXX")/tests.xml"
 }
 
-# patient_tests PACKAGE ARGUMENT...: those that may run beside a build.
+# patient_tests PACKAGE ARGUMENT...: runs the tests that do not depend on real time, and so may run during a build.
 patient_tests() {
     run_tests "$@" --skip "$real_time"
 }

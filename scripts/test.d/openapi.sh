@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# openapi.json is a valid document, and the service does what it says for requests that schemathesis makes up from it.
-# The tools are installed into an environment that is gone afterwards.
+# Checks that openapi.json is valid, and that the service conforms to it for requests that Schemathesis generates. The
+# tools are installed into a temporary virtual environment.
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 require_swift
 require_packages redis-server hiredis openssl sqlite libpq python
 cd "$ROOT"
-# Exported for the work on this machine, they are no place for tests.
+# These variables may name real servers, which tests must not use.
 unset REDISLOCK_NODES RESERVATION_STORE RESERVATION_ADMIN_TOKEN
 
 example_program reservation-service
@@ -18,6 +18,6 @@ trap 'uninterrupted rm -rf "$environment"' EXIT
 python3 -m venv "$environment"
 "$environment/bin/pip" --quiet --disable-pip-version-check install --no-compile \
     'openapi-spec-validator==0.9.0' 'schemathesis==4.32.5' 'hypothesis==6.179.0' >&2
-# Schemathesis keeps files where it runs.
+# Schemathesis writes files into its working directory.
 cd "$environment"
 PYTHONPATH=$ROOT/Examples/Tests/Browser bin/python -B "$ROOT/Examples/Tests/OpenAPI/check.py"

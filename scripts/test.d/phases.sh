@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# For scripts/test: runs phases, counts their results, and leaves no process and no file of theirs behind.
+# For scripts/test: runs phases, counts their results, and cleans up their processes and files.
 
 logs=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-test.XXXXXX")
 # For current-servers.sh. PostgreSQL may run as another user, who cannot read the logs or the project.
@@ -22,7 +22,7 @@ trap 'exit 130' INT
 trap 'exit 143' TERM
 trap 'exit 129' HUP
 
-# Asks before it kills: the build tool's compilers are in groups of their own, and a SIGINT makes it take them along.
+# Tries SIGINT first: `swift build` runs its compilers in separate process groups, and stops them only on that signal.
 end_group() {
     local signal looks
     for signal in INT TERM KILL; do
@@ -34,22 +34,24 @@ end_group() {
     done
 }
 
-# What tests write goes into memory where there is room, for a slow disk would hold up their servers. They run programs from there,
-# too, which some containers forbid. Servers may belong to another user. Builds stay where they are: their locks are there, too.
+# Tests write to memory if there is room, because a slow disk would stall their servers. They also run programs from
+# that folder, which some containers forbid, and their servers may run as another user. Builds keep the normal TMPDIR,
+# because their lock files are in it.
 for_tests=${TMPDIR:-/tmp}
 if [[ -w /dev/shm && $(df -Pk /dev/shm | awk 'NR == 2 { print $4 }') -ge 4000000 ]]; then
     memory=$(mktemp -d /dev/shm/redis-locks-test.XXXXXX)
     chmod 1777 "$memory"
     printf '#!/bin/sh\n' >"$memory/program"
     chmod +x "$memory/program"
-    # shellcheck disable=SC2034 # used by what runs tests
+    # shellcheck disable=SC2034 # used by commands.sh and sanitizers.sh
     if "$memory/program" 2>/dev/null; then for_tests=$memory; fi
     rm "$memory/program"
 fi
 
-# limited [--signal=INT] SECONDS COMMAND...: a hang is a failure, not a wait for ever. (macOS has no timeout(1).)
-# `swift test` wants a SIGINT: it then ends the process that runs the tests, for which it takes up to 30 s. A SIGTERM ends it alone, and
-# that process, in a group of its own, stays with its servers.
+# limited [--signal=INT] SECONDS COMMAND...: fails a command that hangs. There is no limit on macOS, which lacks
+# timeout(1).
+# `swift test` needs SIGINT, on which it stops the test process within 30 s. SIGTERM would kill only `swift test`, and
+# leave the test process, which has its own process group, running with its servers.
 limited() {
     local how=(--foreground --kill-after=40) seconds
     if [[ $1 == --signal=* ]]; then
@@ -61,8 +63,8 @@ limited() {
     if command -v timeout >/dev/null; then timeout "${how[@]}" "$seconds" "$@"; else "$@"; fi
 }
 
-# How many of what a log tells have passed and failed, as "PASSED FAILED". Swift Testing's summary counts tests, of which
-# the failed ones are named one by one; our own scripts end with "N passed, N failed".
+# Prints the counts in a log as "PASSED FAILED". Swift Testing's summary gives the total, and each failed test has its
+# own line. Our own scripts end with "N passed, N failed".
 count_results() {
     awk '
         /Test run with [0-9]+ tests?/ { match($0, /with [0-9]+/); total += substr($0, RSTART + 5, RLENGTH - 5) }
@@ -71,7 +73,8 @@ count_results() {
         END { print total - failed, failed + 0 }' "$1"
 }
 
-# The tests that passed are no news. The line that announces a test case goes on over several lines if an argument does.
+# Prints a log without passed tests and progress lines. The line that starts a test case spans several lines if one of
+# its arguments does.
 without_progress() {
     awk '
         /^(✔|◇|✘|↳) / { is_announcing = /^◇ Test case passing / }
@@ -84,8 +87,9 @@ warnings_in() {
     awk '/:[0-9]+:[0-9]+: warning: / && !/\.build[^\/]*\/checkouts\//' "$1"
 }
 
-# run_phase AREAS BUILD NAME COMMAND...: a command that fails without a failed test counts as one failure, one that succeeds and has no
-# tests as one success. Status 77 means that it cannot run in this copy of the project, and counts as neither.
+# run_phase AREAS BUILD NAME COMMAND...: a command that fails without a failed test counts as one failure. One that
+# succeeds without tests counts as one success. Status 77 means that the command cannot run in this copy of the project,
+# and counts as neither.
 # The command runs where `set -e` has no effect: each of its steps must check the one before.
 run_phase() {
     is_chosen "$1" || return 0
@@ -95,7 +99,7 @@ run_phase() {
     await_build "$build" >"$log" || status=$?
     waited=$((SECONDS - start))
     if [[ $status -eq 0 ]]; then
-        # A process group of its own, so that a Ctrl-C or a hang leaves nothing of it behind.
+        # Use a separate process group, so that no process survives a Ctrl-C or a hang.
         set -m
         (
             set +e
@@ -113,7 +117,7 @@ run_phase() {
     fi
     warnings_in "$log" >>"$logs/warnings"
     read -r good bad < <(count_results "$log")
-    # Swift Testing is content when a filter matches nothing.
+    # Swift Testing succeeds when a filter matches no test.
     if [[ $status -eq 0 && $((good + bad)) -eq 0 ]] && grep -qE 'Test run with 0 tests|No matching test cases' "$log"; then
         status=1
         echo 'No test has run.' >>"$log"
@@ -138,7 +142,7 @@ summarize() {
     printf '%6s s  in all\n' "$SECONDS"
     [[ ! -s $logs/servers ]] || printf '%s\n' '== Current servers' "$(sort -u "$logs/servers")"
     [[ ! -s $logs/warnings ]] || printf '%s\n' '== Warnings' "$(sort -u "$logs/warnings")"
-    # Once more at the end, which is all that some CI systems show of a long log.
+    # Repeat the failures, because some CI systems show only the end of a long log.
     [[ ! -s $logs/failures ]] || printf '%s\n' '== The first failures of each phase' "$(<"$logs/failures")"
     [[ -z $failed_phases ]] || echo "Failed: ${failed_phases#, }"
     printf '%s passed, %s failed\n' "$passed" "$failed"

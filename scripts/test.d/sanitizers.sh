@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh and tiers.sh
 # For scripts/test: the root package's tests under sanitizers. Each has a build folder of its own, the same for every area.
 
-# Against the newer hiredis, so that this needs no build of its own; without a sanitizer all tests run with the older.
+# This build also covers the newer hiredis, which saves a separate build. The builds without a sanitizer use the older.
 build_thread_sanitizer() {
     local target flag threaded='' flags=("${whole_modules[@]}" "${build_system[@]}")
-    # One task has no races to show: the other targets test state machines, checkers and stored rows.
+    # Skip targets that run one task and so cannot race: they test state machines, checkers and stored rows.
     for target in Tests/*/*Tests; do
         case ${target##*/} in
             RedisLocksTests | HistoryTests | SimulationTests | StoredDataTests) ;;
@@ -20,12 +20,14 @@ build_thread_sanitizer() {
     scripts/hiredis-1 .build-tsan/debug/swift-redis-locksPackageTests.xctest
 }
 
-# --ci leaves these out. The store in memory runs them for each strategy as well, and the databases keep their other checks.
+# --ci skips these suites. The in-memory store also runs them for each strategy, and the databases' other suites still
+# run.
 long_suites='Reservations(SQLite|PostgreSQL)Tests\.StrategyConformanceTests/(catalogue|seating|histories)\('
 
 thread_sanitizer() {
     local shards=()
-    # Of about the same length: the longest decides. One more process has what none of these has.
+    # The shards take about equally long, because the longest sets the total time. One more process runs all other
+    # tests.
     local first='Quorum|Waiting|Mode|Queue' second='Cluster|Guard|Maintenance|Managed|Refusal|Sentinel'
     if is_chosen locks; then shards+=("^IntegrationTests\.($first)" "^IntegrationTests\.($second)"); fi
     if is_chosen locks; then shards+=("^IntegrationTests\.(?!$first|$second)"); fi
@@ -40,17 +42,18 @@ thread_sanitizer_on_long_suites() {
 thread_sanitizer_in_real_time() {
     local shards=()
     if is_chosen locks; then shards+=('^IntegrationTests\.Quorum' '^IntegrationTests\.(?!Quorum)'); fi
-    # Only ids of functions, for a suite that is skipped takes all its tests along.
+    # Match only the ids of functions, because skipping a suite would skip all its tests.
     run_thread_sanitizer "^(?!.*$real_time).*\(" ${shards[@]+"${shards[@]}"}
 }
 
 # run_thread_sanitizer SKIPPED SHARD...: each shard is the filter of one process.
 run_thread_sanitizer() {
-    # Databases' plans for 100,000 reservations have no races to show, nor have 27,000 round trips or what repeats other tests.
+    # Skip tests that cannot reveal a new race: query plans for 100,000 reservations, comparisons with 27,000 round
+    # trips, and tests that repeat others.
     local alone="\.PlanTests/|^IntegrationTests\.((Queue)?Conformance|BatchComparison)Tests/|$pooler|$torture|$1"
     shift
-    # One test after the other: under the sanitizer, many at once queue for a lock inside the Swift runtime, each for
-    # minutes. What a test itself does at once is what is looked at.
+    # Run tests serially: under the sanitizer, parallel tests each wait minutes for a lock in the Swift runtime. The
+    # concurrency within each test is still checked.
     local how=(--no-parallel --skip "$alone") options="suppressions='$ROOT/scripts/tsan/suppressions'"
     is_chosen locks || how+=(--skip "$(tests_in Locks Support)")
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
@@ -59,12 +62,14 @@ run_thread_sanitizer() {
             swift test --skip-build --disable-xctest --sanitize=thread --scratch-path .build-tsan "${build_system[@]}" "${how[@]}"
         return
     fi
-    # The path of what is preloaded can have no space; the project's and TMPDIR may. Servers of another user read it, too.
+    # A path in LD_PRELOAD cannot contain spaces, but the project's path and TMPDIR may. Servers that run as another
+    # user must also be able to read the library.
     preloaded=$(mktemp -d /tmp/redis-locks-tsan.XXXXXX) || return
     trap 'rm -rf "$preloaded"' EXIT
     chmod 755 "$preloaded"
     clang -O1 -Wall -Wextra -Werror -shared -fPIC -o "$preloaded/mutex.so" scripts/tsan/mutex.c -ldl || return
-    # Several processes, for most of the time is spent waiting. Without the build tool, of which only one may run in a folder.
+    # Use several processes, because the tests mostly wait. Start them directly, because only one `swift test` can use a
+    # build folder at a time.
     local run=(limited 2400 env "TMPDIR=$for_tests" "LD_PRELOAD=$preloaded/mutex.so" "TSAN_OPTIONS=$options")
     run+=("$ROOT/.build-tsan/debug/swift-redis-locksPackageTests.xctest" --testing-library swift-testing "${how[@]}")
     local shard jobs=() others=() status=0
@@ -82,7 +87,8 @@ run_thread_sanitizer() {
     return "$status"
 }
 
-# The tests of what holds memory of C, and nothing else is built. With TLS, which the root package's other builds are without.
+# Only the tests of code that manages C memory are built. They use the trait TLS, which the root package's other test
+# builds lack.
 address_sanitizer_tests=HiredisTests,ReactorTests,ReservationsPostgreSQLTests
 
 build_address_sanitizer() {
@@ -93,7 +99,7 @@ build_address_sanitizer() {
 
 # address_sanitizer ARGUMENT...
 address_sanitizer() {
-    # This one starts reservation-worker, for which SQLite's store would have to be built.
+    # Skip the test that starts reservation-worker, which would require a build of the SQLite store.
     local how=(--skip '\.ConnectionOptionsTests/environment\(' --skip "$pooler" "$@")
     is_chosen locks || how+=(--skip "$(tests_in Locks)")
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")

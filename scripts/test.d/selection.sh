@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh, sanitizers.sh and tiers.sh
-# For scripts/test: which tests belong to an area and to the first tier, and the check that no test is in no tier.
+# For scripts/test: selects the tests of an area and of the first tier, and checks that every test is in some tier.
 
 # tests_in FOLDER...: a filter for the test targets in these folders of Tests.
 tests_in() {
@@ -53,7 +53,7 @@ select_first_tier() {
     done
 }
 
-# A filter for the tests of the first tier. A test's id ends with the name of its file and its line.
+# Prints a filter for the tests of the first tier. A test's id ends with its file name and line number.
 first_tier_tests() {
     local folder files filters=''
     for folder in $(first_tier_paths | target_folders); do
@@ -70,7 +70,7 @@ first_tier_tests() {
 # check_tiers PACKAGE FILTER: fails if a test that matches has not run, unless it is one of those that only --full runs.
 check_tiers() {
     local file target missed
-    # The list adds the file and the line to a name that two modules have.
+    # The list appends the file and the line to a name that exists in two modules.
     test_package "$1" --list-tests | grep -E '^[A-Za-z]+Tests\.' | sed 's|/[^/]*\.swift:[0-9:]*$||' >"$logs/listed"
     missed=$(
         sed -n 's|.*<testcase classname="\([^"]*\)" name="\([^"]*\)".*|\1/\2|p' "$logs"/results.*/* |

@@ -17,7 +17,7 @@ only_in_full="$pooler|$rolling_restarts|$broken_stores"
 
 unit_phases() {
     $phase locks root_unit 'locks without servers' patient_tests . --filter "$locks_tests"
-    # A waiting line takes its locks on a real server.
+    # Skip the tests of waiting lines, which take their locks on a real server.
     local queue='Tests/Reservations/ReservationsTests/Queue' others='ReleasedReservationTests/|/(keptPlace|soldOut|queued\w*)\('
     # These suites are long, or start another program.
     local slow='^ReservationsSQLiteTests\.(StrategyConformance|Plan|Backup|File|Process)Tests/'
@@ -47,7 +47,7 @@ docs_phases() {
     $phase docs "$1" documentation limited 600 scripts/check-docs
 }
 
-# What --ci and --full add to the first tier.
+# The phases that --ci and --full add to the first tier.
 later_phases() {
     local part
     [[ -n $parts ]] || ci_phases

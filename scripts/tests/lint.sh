@@ -34,17 +34,17 @@ lacks() {
     ! said "$1"
 }
 
-# Each tool would complain of one of these.
+# Each tool would report one of these files.
 write Sources/old.py 'import os' 'def twice(n): return 2 * n' 'name: str = 1'
 write Sources/old.js 'const unused = 1;' 'export function twice(n, { plus, minus } = {}) { return 2 * n; }'
 write Sources/old.lua 'leaked = 1'
 write Sources/C/include/old.h 'static inline int one(int unused) { return 1; }'
 write scripts/lint.d/exempt '# A comment.' Sources/old.{py,js,lua} Sources/C/include/old.h
-check 'exempt files are left alone' answers 0
-check 'in silence' test ! -s "$work/out"
-check 'and nothing is installed for them' test ! -e "$copy/.build-lint"
+check 'lint passes if only exempt files have problems' answers 0
+check 'lint prints nothing about exempt files' test ! -s "$work/out"
+check 'lint installs no tool for exempt files' test ! -e "$copy/.build-lint"
 
-# The project's tools, so that they are installed once.
+# Share the project's tools, so that they are installed only once.
 ln -s "$ROOT/.build-lint" "$copy/.build-lint"
 write Sources/good.py 'from old import twice' 'def show(n: int) -> None:' '    print(twice(n))'
 write Sources/good.js "import { twice } from './old.js';" \
@@ -61,7 +61,7 @@ write Sources/C/inner/good.c '#include "good.h"' 'int three(void) { return two()
 write Sources/C/good.c '#include "inner/../include/old.h"'
 write Tests/untyped.py 'def twice(n):' '    return 2 * n'
 write Examples/Tests/untyped.js 'export function twice(n) { return 2 * n; }'
-check 'good files pass, though they import exempt ones, and tests need no types' answers 0
+check 'lint accepts good files that import exempt ones, and tests without types' answers 0
 
 write Tests/bad.py 'import os'
 write Tests/bad-script '#!/usr/bin/env python3' 'import os'
@@ -72,21 +72,21 @@ write Sources/C/include/bad.h '#include "old.h"' 'static inline void nothing(voi
 write Sources/untyped.py 'def twice(n):' '    return 2 * n'
 write scripts/untyped '#!/usr/bin/python3' 'name: str = 1'
 write Sources/mistyped.js "import { show } from './good.js';" 'show(1);'
-check 'bad files are refused' answers 1
-check 'by ruff' said '^Tests/bad.py:.*F401'
-check 'which knows a script by its first line' said '^Tests/bad-script:.*F401'
-if command -v apt-get >/dev/null; then check 'by ESLint' said 'Tests/bad.js:.*no-undef'; fi
-check 'by luacheck' said "^Tests/bad.lua:.*'leaked'"
-check 'by the C compiler' said '^Tests/bad.c:.*error.*unused-parameter'
-check 'which reads headers, too' said '^Sources/C/include/bad.h:.*error.*unused-variable'
-check 'by mypy, which demands annotations' said '^Sources/untyped.py:.*no-untyped-def'
-check 'and reads scripts, too' said '^scripts/untyped:.*assignment'
-check 'by tsc' said '^Sources/mistyped.js.*TS2345'
-check 'and no other file is blamed' lacks '(old|good)\.|Tests/untyped'
+check 'lint fails on bad files' answers 1
+check 'ruff reports an unused import' said '^Tests/bad.py:.*F401'
+check 'ruff checks a script that only its shebang identifies as Python' said '^Tests/bad-script:.*F401'
+if command -v apt-get >/dev/null; then check 'ESLint reports an undefined name' said 'Tests/bad.js:.*no-undef'; fi
+check 'luacheck reports a leaked global' said "^Tests/bad.lua:.*'leaked'"
+check 'clang reports an unused parameter' said '^Tests/bad.c:.*error.*unused-parameter'
+check 'clang also checks headers' said '^Sources/C/include/bad.h:.*error.*unused-variable'
+check 'mypy reports a function without annotations' said '^Sources/untyped.py:.*no-untyped-def'
+check 'mypy checks a script without a file extension' said '^scripts/untyped:.*assignment'
+check 'tsc reports an argument of the wrong type' said '^Sources/mistyped.js.*TS2345'
+check 'lint reports no good file, exempt file or untyped test' lacks '(old|good)\.|Tests/untyped'
 
 rm -r "$copy"/{Sources,Tests,Examples,scripts/untyped}
-check 'an exemption whose file is gone is refused' answers 1
-check 'by its name' said '^Sources/old.lua$'
+check 'lint fails if an exempt file no longer exists' answers 1
+check 'lint names the exempt file that no longer exists' said '^Sources/old.lua$'
 
 echo "$passed passed, $failed failed"
 [[ $failed -eq 0 ]]

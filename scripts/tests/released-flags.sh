@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The scripts still have every line of Tests/Compatibility/Released/scripts.txt. Runs copies of them, which install nothing,
-# with a swift whose products only say how they were called. Ends with "N passed, N failed".
+# Checks that the scripts still support every line of Tests/Compatibility/Released/scripts.txt. It runs copies of them
+# that install nothing, with a fake swift whose products only print their arguments. Ends with "N passed, N failed".
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 
@@ -14,11 +14,11 @@ lists=$ROOT/Tests/Compatibility/Released
 mkdir -p "$work"/{bin,scripts,Examples,Benchmarks/Peers,Benchmarks/.build-peers}
 find "$ROOT/scripts" -maxdepth 1 -type f -exec cp -p {} "$work/scripts" \;
 printf '%s\n' 'require_packages() { :; }' 'settle_disk() { :; }' >>"$work/scripts/lib.sh"
-# What scripts/simulate copies and patches.
+# scripts/simulate copies and patches these files.
 mkdir "$work/Tests"
 cp -R "$ROOT"/{Package.swift,Sources} "$work"
 cp -R "$ROOT"/Tests/{Support,Tools} "$work/Tests"
-# The peers count as installed.
+# Make scripts/bench treat the peer libraries as installed.
 touch "$work/Benchmarks/Peers/requirements.txt" "$work/Benchmarks/.build-peers/installed.txt"
 cat >"$work/bin/program" <<'FAKE'
 #!/bin/sh
@@ -64,7 +64,7 @@ says() {
     answers 0 "${@:2}" && grep -qE -- "$1" "$work/out"
 }
 
-# Whether the script gets past its arguments, as far as Swift.
+# Succeeds if the script accepts its arguments and gets as far as starting Swift.
 needs_swift() {
     SWIFT_IS_BROKEN=1 answers 1 "$@" && grep -q 'Swift does not start' "$work/out"
 }
@@ -77,7 +77,7 @@ passes() {
         lock-worker:--count) before=(--latency) ;;
         redislock:*) before=(locks) ;;
     esac
-    # Any value will do that is the name of a workload.
+    # Use a workload's name as the value, because scripts/bench validates it and the other scripts take anything.
     if [[ ${4-} == VALUE* ]]; then words=("$3" a); fi
     says "^ran $program(-stripped)? (.* )?${words[*]} " "$script" "${before[@]+"${before[@]}"}" "${words[@]}"
 }
@@ -93,12 +93,12 @@ demonstrates() {
     done < <(grep '^flag demo ' "$lists/$1.txt")
 }
 
-# has WORD...: a line of the list.
+# has WORD...: succeeds if the scripts still support this line of the list.
 has() {
     : >"$work/out"
     case $* in
         *' script') [[ -x $work/scripts/$1 ]] ;;
-        # Its program ignores what it does not know.
+        # The program of this script ignores unknown flags, so check its help text too.
         torture-reservations/*)
             passes "${1%/*}" "${1#*/}" "${@:3}" && says "\[$3 ([a-z|]*\|)?${4/VALUE/[A-Za-z]+}[]|]" "${1%/*}" --help
             ;;

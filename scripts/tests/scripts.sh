@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests of what the scripts do before and after they build, with a swift that only pretends to.
+# Tests what the scripts do before and after they build, with a fake swift that builds nothing.
 # Ends with "N passed, N failed".
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
@@ -10,7 +10,7 @@ trap 'uninterrupted rm -rf "$work"' EXIT
 source "$(dirname -- "${BASH_SOURCE[0]}")/tally"
 explain() { cat "$work/out" "$work/err" >&2; }
 
-# fake NAME LINE...: a program of that name, before all others.
+# fake NAME LINE...: creates a fake program, which `answers` puts first in the PATH.
 fake() {
     local name=$1
     shift
@@ -19,7 +19,7 @@ fake() {
     chmod +x "$work/bin/$name"
 }
 
-# answers STATUS COMMAND...: with the fakes in the path.
+# answers STATUS COMMAND...: succeeds if the command, run with the fakes in the PATH, exits with STATUS.
 answers() {
     local expected=$1 status=0
     shift
@@ -36,27 +36,27 @@ lacks() {
 }
 
 # shellcheck disable=SC2016 # expanded by the shell that runs it
-check 'a CDPATH leads nobody astray' answers 0 \
+check 'lib.sh finds the root of the project when CDPATH is set' answers 0 \
     env CDPATH=. bash -c 'expected=$ROOT; cd "$ROOT"; source scripts/lib.sh; [[ $ROOT == "$expected" ]]'
 
 # shellcheck disable=SC2016
-check 'a signal ends a script' answers 7 bash -c 'source "$0"; trap "exit 7" TERM; clean() { kill $$; echo cleaned; }
+check 'a signal ends a script that sources lib.sh' answers 7 bash -c 'source "$0"; trap "exit 7" TERM; clean() { kill $$; echo cleaned; }
     trap "uninterrupted clean" EXIT; kill $$' "$ROOT/scripts/lib.sh"
-check 'and another one does not stop what cleans up' said cleaned
+check 'a second signal does not interrupt the cleanup of a script' said cleaned
 
 fake swift 'echo "swift: libxml2.so.2: cannot open shared object file" >&2' 'exit 127'
-check 'a swift that does not start ends them' answers 1 "$ROOT/scripts/check-readme"
-check 'with what it complains of' said 'Swift does not start: swift: libxml2.so.2: cannot open'
+check 'a script fails if swift does not start' answers 1 "$ROOT/scripts/check-readme"
+check 'a script prints the error message of a swift that does not start' said 'Swift does not start: swift: libxml2.so.2: cannot open'
 check 'the help of scripts/demo needs no Swift' answers 0 "$ROOT/scripts/demo" --help
 check 'scripts/demo also takes -h after other arguments' answers 0 "$ROOT/scripts/demo" locks --seconds 5 -h
 check 'scripts/demo prints its usage' said 'usage: scripts/demo'
 fake swift 'echo "Swift version 6.1.2 (swift-6.1.2-RELEASE)"'
-check 'an old swift ends them' answers 1 "$ROOT/scripts/check-readme"
-check 'with its version' said 'Swift 6.1 is too old'
+check 'a script fails if Swift is too old' answers 1 "$ROOT/scripts/check-readme"
+check 'a script names the version of a Swift that is too old' said 'Swift 6.1 is too old'
 check 'an unknown argument of scripts/test is refused' answers 64 "$ROOT/scripts/test" --full twice
-check 'with its usage' said 'usage: scripts/test'
+check 'scripts/test prints its usage after an unknown argument' said 'usage: scripts/test'
 
-# Builds nothing, and finds what it built beside itself.
+# This swift builds nothing, and reports the folder of the fakes as its output folder.
 fake swift 'case "$*" in' \
     '--version) echo "swift-driver version: 1.0"; echo "Swift version 6.2.1 (swift-6.2.1-RELEASE)" ;;' \
     "*--show-bin-path*) echo '$work/bin' ;;" 'esac'
@@ -64,14 +64,14 @@ fake swift 'case "$*" in' \
 fake reservation-service \
     'echo "nodes=$REDISLOCK_NODES store=$RESERVATION_STORE token=$RESERVATION_ADMIN_TOKEN arguments=$*"'
 export REDISLOCK_NODES=redis://127.0.0.1:1 RESERVATION_STORE=postgres://127.0.0.1:1/real RESERVATION_ADMIN_TOKEN=secret
-check 'the demonstration starts' answers 0 "$ROOT/scripts/demo" --once
-check 'and leaves the servers alone that happen to be exported' \
+check 'scripts/demo --once starts' answers 0 "$ROOT/scripts/demo" --once
+check 'scripts/demo ignores the servers that the environment names' \
     said 'nodes= store= token= arguments=demo --port 0 --once'
 fake redislock 'echo "arguments=$*"'
-check 'the demonstration of failovers starts' answers 0 "$ROOT/scripts/demo" failover
-check 'as that of redislock' said 'arguments=demo --failover'
-check 'the demonstration starts with servers that are named' answers 0 "$ROOT/scripts/demo" --store postgres://127.0.0.1:1/shop
-check 'and uses them' said 'arguments=demo --port 0 --store postgres://127.0.0.1:1/shop'
+check 'scripts/demo failover starts' answers 0 "$ROOT/scripts/demo" failover
+check 'scripts/demo failover runs redislock demo --failover' said 'arguments=demo --failover'
+check 'scripts/demo starts with --store' answers 0 "$ROOT/scripts/demo" --store postgres://127.0.0.1:1/shop
+check 'scripts/demo passes --store to the program' said 'arguments=demo --port 0 --store postgres://127.0.0.1:1/shop'
 
 unhandled='found 2 file(s) which are unhandled; explicitly declare them as resources or exclude from the target'
 fake swift '[ "$*" = --version ] && echo "Swift version 6.4 (swift-6.4-RELEASE)" && exit' 'echo "arguments: $*"' 'cat >&2 <<END' \
@@ -86,7 +86,7 @@ for text in "'ours': $unhandled" notes.txt '[1/2] Compiling A' 'warning: unused'
     check "the build's output keeps $text" said "$text"
 done
 
-# Builds until it is interrupted; where SIGINT is ignored from the start, sh could not undo it.
+# This swift builds until it is interrupted. It uses perl, because sh cannot trap a SIGINT that was ignored at startup.
 fake swift '[ "$*" = --version ] && echo "Swift version 6.2.1 (swift-6.2.1-RELEASE)" && exit' \
     "exec perl -e '\$SIG{INT} = sub { print \"interrupted\\n\"; exit 130 }; open F, \">$work/building\"; close F; sleep 60'"
 terminated() {
@@ -97,15 +97,15 @@ terminated() {
     wait "$!" || status=$?
     [[ $status -eq 143 ]]
 }
-check 'a SIGTERM ends the demonstration while it builds' terminated
-check 'and the build with it' said interrupted
+check 'SIGTERM ends scripts/demo during a build' terminated
+check 'SIGTERM to scripts/demo also interrupts its build' said interrupted
 
-# What Debian has, and a real apt-get that is never called.
+# Runs two installations at once, with a fake apt-get. The real one is never called.
 installations() {
     export REDIS_LOCKS_SERVICE_POLICY=$work/policy WORK=$work
     # shellcheck disable=SC2016 # expanded by the program
     fake flock '[ "$WHO" = first ] || : >"$WORK/second-came"' "exec $(command -v flock) \"\$@\""
-    # The first ends when the second has come, and the second when the first is over.
+    # The first installation ends once the second has started, and the second ends after the first.
     # shellcheck disable=SC2016
     fake apt-get 'until_there() { n=3000; until [ -e "$WORK/$1" ] || [ $((n -= 1)) = 0 ]; do sleep 0.01; done; }' \
         'case "$WHO $*" in' \
@@ -131,11 +131,11 @@ installations() {
     wait "$second" && [[ $status -eq 0 ]]
 }
 if command -v flock >/dev/null; then
-    check 'two scripts install at once' installations
-    check 'and the first to end lets no service of the second start' said 'services: 101'
-    check 'nor does what they start keep others waiting' lacks 'the lock is inherited'
-    check 'lists that somebody else updates are waited for' lacks 'apt-get update failed'
-    check 'and nothing is left of them' test ! -e "$work/policy"
+    check 'two scripts can install packages at the same time' installations
+    check 'services stay forbidden for the second installation after the first has ended' said 'services: 101'
+    check 'apt-get does not inherit the installation lock' lacks 'the lock is inherited'
+    check 'an installation waits while another process updates the package lists' lacks 'apt-get update failed'
+    check 'the service policy is removed after both installations' test ! -e "$work/policy"
 fi
 
 echo "$passed passed, $failed failed"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests of scripts/test, in a project of nothing but that script, with a swift and other scripts that only say how they were called.
+# Tests scripts/test in a minimal project, where swift and the other scripts are fakes that only record their calls.
 # Ends with "N passed, N failed".
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
@@ -55,7 +55,7 @@ for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,r
     cp "$work/bin/swift" "$work/$script"
 done
 
-# answers STATUS ARGUMENT...: the call that has $CALL in it says $SAYS and ends with $ENDS.
+# answers STATUS ARGUMENT...: runs scripts/test. A fake whose call contains $CALL prints $SAYS and exits with $ENDS.
 answers() {
     local status=0
     : >"$work/calls"
@@ -66,17 +66,17 @@ said() { grep -qF -- "$1" "$work/out"; }
 called() { grep -qF -- "$1" "$work/calls"; }
 spared() { ! called "$1"; }
 
-REDISLOCK_NODES=exported PGSSLMODE=require check 'without an area it runs' answers 0
-for call in '^(ATests|BTests)' '^(CTests)' RedislockTests; do check "with $call" called "$call"; done
+REDISLOCK_NODES=exported PGSSLMODE=require check 'scripts/test succeeds without an area' answers 0
+for call in '^(ATests|BTests)' '^(CTests)' RedislockTests; do check "the first tier runs $call" called "$call"; done
 check 'the first tier builds only its own targets and files' called 'without ATests/LongTests.swift, only ATests,CTests, ['
 ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'imports  [' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
-for call in "${ci[@]}" "${full[@]}"; do check "and without $call" spared "$call"; done
-check 'tests get a closed port for an exported server' called 'tests.xml [redis://127.0.0.1:1 ]'
+for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done
+check 'tests get a closed port instead of the server that the environment names' called 'tests.xml [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'
-check 'and that of a phase' said ' s  the programs'
+check 'the time of a phase is printed' said ' s  the programs'
 first_builds=$(grep '^swift build' "$work/calls")
 # Builds run beside the tests, so the order of the calls varies.
 test_calls() { grep -E '^(swift|PackageTests)' "$work/calls" | sed 's/ --xunit-output .*//'; }
@@ -84,7 +84,7 @@ first_tier=$(test_calls | sort)
 check 'the first tier compiles whole modules' test "$(grep -c whole-module <<<"$first_builds")" -eq 2
 
 : >"$work/calls"
-check '.ci/run runs' env "PATH=$work/bin:$PATH" "$work/.ci/run" >"$work/out"
+check '.ci/run succeeds' env "PATH=$work/bin:$PATH" "$work/.ci/run" >"$work/out"
 check '.ci/run begins with exactly the builds and tests of the first tier' \
     test "$(test_calls | awk 'NR <= 4' | sort)" = "$first_tier"
 check '.ci/run does not repeat the tests of the first tier' \
@@ -92,8 +92,8 @@ check '.ci/run does not repeat the tests of the first tier' \
 call=$(grep Examples <<<"$first_builds")
 call=${call#swift build }
 check 'scripts/demo builds as the first tier does' called "${call% --product*} --product reservation-service"
-for call in RedislockTests "${ci[@]}"; do check "with $call" called "$call"; done
-for call in "${full[@]}"; do check "and without $call" spared "$call"; done
+for call in RedislockTests "${ci[@]}"; do check ".ci/run runs $call" called "$call"; done
+for call in "${full[@]}"; do check ".ci/run does not run $call" spared "$call"; done
 phases() { sed -n '/^== Times/,$d; s/^== //p' "$work/out"; }
 phases >"$work/phases"
 
@@ -104,30 +104,30 @@ for part in $(grep -F '["ci", ' "$ROOT/.github/workflows/ci.yml" | tr -c '[:lowe
 done
 check 'an unknown part is refused' answers 64 --part nonsense
 check '--part without a name is refused' answers 64 --part
-check 'a part beside --ci is refused' answers 64 --ci --part servers
+check '--part together with --ci is refused' answers 64 --ci --part servers
 check 'a part without a phase for the area is refused' answers 64 docs --part=servers
 CALL=conda SAYS=offline ENDS=1 check 'a server that cannot be installed fails its part' answers 1 locks --part servers
 check "the system's server is not tested in its place" spared ATests
 
-check '--full runs' answers 0 --full
-for call in "${ci[@]}" "${full[@]}"; do check "with $call" called "$call"; done
+check '--full succeeds' answers 0 --full
+for call in "${ci[@]}" "${full[@]}"; do check "--full runs $call" called "$call"; done
 check 'the nightly jobs together run each phase of --full once' test "$(phases | sort)" = "$(sort "$work/phases")"
 check 'tests in real time come after the last build' \
     awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build / && !/Examples\/.build-debug/ { late = 1 }
         END { exit late || !began }' "$work/calls"
 
-check 'an area runs with --ci' answers 0 service --ci
-check 'with its own phases' called chaos-service
-for call in simulate sanitize mixed-fleet Benchmarks; do check "and without $call" spared "$call"; done
-check '--unit runs' answers 0 locks --unit
-check 'with the tests that need no server' called 'only ReactorTests,RedisLocksTests,'
-for call in ReservationsTests --build-tests 'check  [' 'lint  [' Examples -Xswiftc .build-debug; do check "and without $call" spared "$call"; done
-check 'two tiers are refused' answers 64 --ci --full
+check 'service --ci succeeds' answers 0 service --ci
+check 'service --ci runs the phases of the service' called chaos-service
+for call in simulate sanitize mixed-fleet Benchmarks; do check "service --ci does not run $call" spared "$call"; done
+check 'locks --unit succeeds' answers 0 locks --unit
+check 'locks --unit builds only the tests that need no server' called 'only ReactorTests,RedisLocksTests,'
+for call in ReservationsTests --build-tests 'check  [' 'lint  [' Examples -Xswiftc .build-debug; do check "locks --unit does not use $call" spared "$call"; done
+check '--ci together with --full is refused' answers 64 --ci --full
 
-check 'two areas run' answers 0 reservations docs
-for call in '^(CTests)' check-docs; do check "with $call" called "$call"; done
-for call in ATests Examples Benchmarks simulate some.sh; do check "and without $call" spared "$call"; done
-check 'the library has tests in two areas' answers 0 locks reservations
+check 'a run of the areas reservations and docs succeeds' answers 0 reservations docs
+for call in '^(CTests)' check-docs; do check "a run of reservations and docs includes $call" called "$call"; done
+for call in ATests Examples Benchmarks simulate some.sh; do check "a run of reservations and docs does not include $call" spared "$call"; done
+check 'a run of the areas locks and reservations succeeds' answers 0 locks reservations
 check 'one build serves both areas of the library' test "$(grep -c '^swift build' "$work/calls")" -eq 1
 
 UNRUN_TEST='CTests.Other/two()' check 'a test that no phase runs fails --ci' answers 1 --ci
@@ -142,28 +142,28 @@ printf '%s\n' '#if TLS' '@Test func four() {}' >"$work/Tests/Locks/ATests/Four.s
 check 'a test of TLS in a target that is never built with TLS fails --ci' answers 1 locks --ci
 rm "$work/Tests/Locks/ATests/Four.swift"
 mv "$work"/Tests/Locks/ATests/{Short,Renamed}Tests.swift
-check 'a missing file of the first tier fails it' answers 1 locks
+check 'scripts/test fails if a file of the first tier is missing' answers 1 locks
 check 'the missing file of the first tier is named' said 'names Tests/Locks/ATests/ShortTests.swift, which does not exist'
 mv "$work"/Tests/Locks/ATests/{Renamed,Short}Tests.swift
 
-CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails it' answers 1 locks --ci
-check 'its phase is named' said 'Failed: the library'
-check 'and later phases run' called 'simulate --check'
+CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails the run' answers 1 locks --ci
+check 'the summary names the phase of a failed test' said 'Failed: the library'
+check 'later phases still run after a failed test' called 'simulate --check'
 CALL=ATests SAYS=$'◇ Test case passing 1 argument x → "a\nnoise" to one started.\n✘ Test one recorded an issue: why\ndetail' ENDS=1 \
-    check 'a recorded issue fails it' answers 1 locks
-check 'and is repeated at the end' said 'the library: ✘ Test one recorded an issue: why'
-check 'its details are shown' said detail
-check 'but not the arguments of other tests' test "$(grep -c noise "$work/out")" -eq 0
-CALL=sanitize=thread\ --skip SAYS='SUMMARY: ThreadSanitizer: data race' ENDS=66 check 'a data race fails it' answers 1 locks --ci
-check 'and is repeated, too' said 'thread sanitizer: SUMMARY: ThreadSanitizer: data race'
+    check 'a recorded issue fails the run' answers 1 locks
+check 'the summary repeats a recorded issue' said 'the library: ✘ Test one recorded an issue: why'
+check 'the details of a recorded issue are shown' said detail
+check 'the log of a failed phase omits the arguments of started test cases' test "$(grep -c noise "$work/out")" -eq 0
+CALL=sanitize=thread\ --skip SAYS='SUMMARY: ThreadSanitizer: data race' ENDS=66 check 'a data race fails the run' answers 1 locks --ci
+check 'the summary repeats a data race' said 'thread sanitizer: SUMMARY: ThreadSanitizer: data race'
 CALL="build --scratch-path $(cd "$work" && pwd -P)/.build-debug " SAYS='a.swift:1:1: error: wrong' ENDS=1 \
-    check 'a failed build fails it' answers 1 docs bench
-check 'with its errors' said 'error: wrong'
-check 'and other packages are tested' called PackageTests.xctest
-CALL=ATests SAYS='✔ Test run with 0 tests passed' ENDS=0 check 'a filter that finds no test fails it' answers 1 locks
-CALL=check-docs SAYS='It needs the history.' ENDS=77 check 'what cannot run in this copy does not' answers 0 docs
-check 'but says so' said 'It needs the history.'
-check 'and does not count as passed' test "$(tail -n 1 "$work/out")" = '1 passed, 0 failed'
+    check 'a failed build fails the run' answers 1 docs bench
+check 'the errors of a failed build are shown' said 'error: wrong'
+check 'other packages are still tested after a failed build' called PackageTests.xctest
+CALL=ATests SAYS='✔ Test run with 0 tests passed' ENDS=0 check 'a filter that matches no test fails the run' answers 1 locks
+CALL=check-docs SAYS='It needs the history.' ENDS=77 check 'a phase that exits with 77 does not fail the run' answers 0 docs
+check 'a phase that exits with 77 prints its reason' said 'It needs the history.'
+check 'a phase that exits with 77 does not count as passed' test "$(tail -n 1 "$work/out")" = '1 passed, 0 failed'
 
 warning="$work/a.swift:1:1: warning: unused"
 CALL='swift build' SAYS=$warning ENDS=0 check 'a warning does not fail the first tier' answers 0 locks
@@ -175,8 +175,8 @@ CALL='swift build' SAYS=$warning ENDS=0 check 'a warning fails --ci' answers 1 d
 CALL='swift build' SAYS=$warning ENDS=0 check 'a warning of a bare build fails its part' answers 1 --part swiftpm
 touch -t 200001010000 "$work/a.swift"
 printf 'DIAG\0%s\0' "$(cd "$work" && pwd -P)/a.swift" >"$work/.build-debug/a.dia"
-check 'after a build that has warned' answers 0 docs --ci
-check 'that file is compiled again' test "$work/a.swift" -nt "$work/bin/swift"
+check '--ci succeeds if only an earlier build had warnings' answers 0 docs --ci
+check '--ci recompiles a file that had warnings in an earlier build' test "$work/a.swift" -nt "$work/bin/swift"
 
 echo "$passed passed, $failed failed"
 [[ $failed -eq 0 ]]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests of scripts/check-thread-ids, on a program that has the fault and on the same with its cure. Ends with "N passed, N failed".
+# Tests scripts/check-thread-ids on a program with the bug, and on a fixed version. Ends with "N passed, N failed".
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 require_swift
@@ -44,9 +44,9 @@ refuses() {
     ! "$ROOT/scripts/check-thread-ids" "$work/$1" 2>"$work/out" && grep -qF "$2" "$work/out"
 }
 
-check 'the faulty function is named' refuses faulty Counter.around
-check 'the cure is accepted' "$ROOT/scripts/check-thread-ids" "$work/cured"
-check 'a program in which nothing can be seen does not pass' refuses stripped 'no function is seen'
+check 'check-thread-ids names the function that has the bug' refuses faulty Counter.around
+check 'check-thread-ids accepts the fixed program' "$ROOT/scripts/check-thread-ids" "$work/cured"
+check 'check-thread-ids refuses a program without symbols' refuses stripped 'no function is seen'
 
 echo "$passed passed, $failed failed"
 [[ $failed -eq 0 ]]

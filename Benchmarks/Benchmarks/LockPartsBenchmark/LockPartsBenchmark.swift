@@ -2,7 +2,8 @@ import Benchmark
 import CCounters
 import LockParts
 
-/// The parts by themselves: time for people, allocations as in `Thresholds/counters.json`.
+/// Measures each part of the library in isolation: its time for information, and its allocations as in
+/// `Thresholds/counters.json`.
 let benchmarks: @Sendable () -> Void = {
     let allocations = BenchmarkMetric.custom("Allocations", polarity: .prefersSmaller, useScalingFactor: true)
     Benchmark.defaultConfiguration = .init(

@@ -3,7 +3,7 @@ import Foundation
 
 /// The harness' command line.
 public struct BenchCommand: AsyncParsableCommand {
-    /// What `--help` says.
+    /// The name and the summary that `--help` shows.
     public static let configuration = CommandConfiguration(
         commandName: "redis-locks-bench",
         abstract: "Measures the locks beside raw hiredis loops in the same run.")
@@ -66,10 +66,9 @@ public struct BenchCommand: AsyncParsableCommand {
     @Option(help: "How long each contender runs in a round, in seconds (2 by default).")
     var seconds: Double?
 
-    /// For the argument parser.
+    /// Creates the command for the argument parser.
     public init() {}
 
-    /// What is asked for, in one piece.
     var options: RunOptions {
         var options = quick ? RunOptions.quick : RunOptions()
         if let rounds { options.rounds = rounds }
@@ -83,7 +82,7 @@ public struct BenchCommand: AsyncParsableCommand {
 
     var selected: [Workload] { Workload.selected(only).filter { against == nil || $0.isComparable } }
 
-    /// What measures the same again. Without files and addresses: reports are published.
+    /// A command line that repeats this run. It omits paths and addresses, because reports are published.
     var commandLine: String {
         var words = ["scripts/bench"] + (quick ? ["--quick"] : [])
         words += only.map { $0.contains("'") ? "--only \"\($0)\"" : "--only \($0)" }
@@ -97,7 +96,7 @@ public struct BenchCommand: AsyncParsableCommand {
 
     static let workloads = Workload.all.map(\.name) + Workload.formerNames.keys.sorted()
 
-    /// Refuses what cannot work.
+    /// Rejects invalid arguments before anything is measured.
     public func validate() throws {
         for name in only where !Self.workloads.contains(name) {
             let names = Workload.all.map(\.name).joined(separator: ", ")
@@ -139,7 +138,7 @@ public struct BenchCommand: AsyncParsableCommand {
         }
     }
 
-    /// Measures, and reports.
+    /// Runs the workloads and writes the reports.
     public func run() async throws {
         if let charts {
             do {
@@ -174,7 +173,7 @@ public struct BenchCommand: AsyncParsableCommand {
                         report.add(try await workload.run(context), of: workload, at: roundTrip)
                     }
                 } catch {
-                    // What was measured before is still worth something.
+                    // Continue, so that the other results are still reported.
                     report.failures.append("\(workload.name)\(Figure.suffix(for: delay)): \(error)")
                 }
             }
@@ -183,7 +182,7 @@ public struct BenchCommand: AsyncParsableCommand {
         try await publish(report)
     }
 
-    /// Servers that were given are as far away as they are.
+    /// Servers from `--node` get no added delay.
     func delays(of workload: Workload) -> [Duration] {
         guard nodes.isEmpty else { return [.zero] }
         return delays.isEmpty ? workload.delays : Set(delays).sorted()
@@ -196,7 +195,7 @@ public struct BenchCommand: AsyncParsableCommand {
     }
 
     private func publish(_ report: Report) async throws {
-        // Whoever reads the table or a file through a pipe may go before its end: the other files are written all the same.
+        // A pipe's reader may exit early. The other files must still be written.
         signal(SIGPIPE, SIG_IGN)
         print(report.text)
         var problems = report.problems
@@ -214,7 +213,7 @@ public struct BenchCommand: AsyncParsableCommand {
         if !problems.isEmpty { throw ExitCode.failure }
     }
 
-    /// Writes a file, if it was asked for. Returns what went wrong, so that the other files are still written.
+    /// Writes a file if `path` is given. Returns errors instead of throwing, so that the other files are still written.
     private func write(_ text: () throws -> String, to path: String?) -> [String] {
         guard let path else { return [] }
         do {

@@ -1,9 +1,9 @@
-/// Something went wrong that whoever runs the benchmark can do something about.
+/// A problem that the user of the benchmark can act on.
 public struct BenchmarkError: Error, CustomStringConvertible {
-    /// A sentence.
+    /// The problem, as a sentence.
     public let description: String
 
-    /// Says `description`.
+    /// Creates an error with the given message.
     public init(_ description: String) {
         self.description = description
     }

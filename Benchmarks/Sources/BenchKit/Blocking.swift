@@ -1,6 +1,6 @@
 import Foundation
 
-/// Runs what blocks on a thread of its own, so that it takes none from Swift's pool.
+/// Runs blocking code on a new thread, so that it does not occupy a thread of Swift's cooperative pool.
 func onThread<Result: Sendable>(_ body: @escaping @Sendable () throws -> Result) async throws -> Result {
     try await withCheckedThrowingContinuation { continuation in
         Thread.detachNewThread {

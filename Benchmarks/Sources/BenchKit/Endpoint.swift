@@ -4,18 +4,18 @@ import Foundation
 public struct Endpoint: Sendable, Equatable {
     var host = "127.0.0.1"
     var port = 6379
-    /// Of a Unix socket; wins over host and port.
+    /// The path of a Unix socket. It takes precedence over the host and the port.
     var path: String?
     var user: String?
     var password: String?
     var database: Int?
-    /// As it was given.
+    /// The URL as it was given.
     let url: String
 
-    /// Whether what is sent there stays on this machine. A name other than `localhost` may lead anywhere.
+    /// Whether traffic to this server stays on this machine. A name other than `localhost` may resolve to any address.
     var isLocal: Bool { path != nil || ["localhost", "127.0.0.1", "::1"].contains(host.lowercased()) }
 
-    /// - Parameter url: `redis://[user[:password]@]host[:port][/db]` or `unix:///path/to/socket`, as the library has it.
+    /// - Parameter url: `redis://[user[:password]@]host[:port][/db]` or `unix:///path/to/socket`, as in the library.
     /// - Throws: ``BenchmarkError``, which does not quote a password.
     public init(_ url: String) throws {
         self.url = url

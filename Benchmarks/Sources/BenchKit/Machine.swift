@@ -1,14 +1,14 @@
 import CRawRedis
 import Foundation
 
-/// Where a report was made.
+/// The machine on which a report was made.
 struct Machine: Sendable, Equatable, Codable {
     var processor: String
     var cores: Int
     var memoryGiB: Int
     var system: String
     var hiredis: String
-    /// The load of the last minute when the run began: what else was going on.
+    /// The one-minute load average at the start of the run.
     var load: Double
 
     static var current: Machine {
@@ -43,12 +43,12 @@ struct Machine: Sendable, Equatable, Codable {
 }
 
 extension Double {
-    /// With so many digits behind the point, whatever the locale.
+    /// Formats the number with `digits` decimal places, independently of the locale.
     package func formatted(_ digits: Int) -> String {
         String(format: "%.\(digits)f", self)
     }
 
-    /// Short enough for a table: three significant digits or whole numbers, thousands apart.
+    /// The number for a table: about three significant digits, or a whole number with thousands separators.
     package var short: String {
         switch abs(self) {
         case 1000...: grouped

@@ -1,6 +1,6 @@
 import TestSupport
 
-/// A folder that goes with this process at the latest, also after a Ctrl-C: a shell sees to that, as it does for the servers.
+/// A temporary folder that a supervising shell removes when this process ends at the latest, even after a Ctrl-C.
 final class OwnFolder: Sendable {
     let path: String
     private let supervisor: ProcessSupervisor

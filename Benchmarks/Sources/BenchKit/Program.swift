@@ -1,10 +1,10 @@
 import Foundation
 
-/// Another program, run to its end on a thread of its own.
+/// Runs another program to completion, and waits for it on a separate thread.
 enum Program {
-    /// What it has printed, on both streams.
+    /// Returns the program's standard output and standard error.
     ///
-    /// - Throws: when it fails, with what it has printed.
+    /// - Throws: if the program fails. The error includes its output.
     static func run(_ path: String, _ arguments: [String]) async throws -> String {
         try await onThread {
             let process = Process()
@@ -15,7 +15,7 @@ enum Program {
             process.standardOutput = output
             process.standardError = output
             try process.run()
-            // Foundation keeps it open when it is used twice, and then there is no end of file.
+            // Foundation keeps a pipe open that is used for both streams, so the read would never see the end.
             try output.fileHandleForWriting.close()
             let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
             process.waitUntilExit()

@@ -1,6 +1,6 @@
 import Foundation
 
-/// One line that says what is being measured: rewritten in a terminal, one line for each workload elsewhere.
+/// Shows what is being measured. A terminal gets one line that is rewritten, and other outputs get a line per workload.
 final class Progress {
     private let isTerminal = isatty(2) == 1
     private let workloads: Int

@@ -1,9 +1,10 @@
 import CRelay
 import Foundation
 
-/// Makes servers on loopback seem further away. It is a process of its own, so that its time is not counted as the client's.
+/// Adds latency to servers on loopback. It runs as a separate process, so that its time is not counted as the client's.
 enum Relay {
-    /// Lends `body` a port for each of `ports`, by which a round trip takes `delay` longer. Without a delay they are the same.
+    /// Passes `body` a relay port for each of `ports`, which adds `delay` to a round trip. Without a delay, it passes
+    /// `ports` unchanged.
     static func with<Result>(
         _ ports: [Int], adding delay: Duration, program: String = ContenderProcess.ownProgram,
         isolation: isolated (any Actor)? = #isolation, _ body: ([Int]) async throws -> Result
@@ -15,7 +16,7 @@ enum Relay {
         return try await body(answer.split(separator: " ").compactMap { Int($0) })
     }
 
-    /// The other side: says its ports, and relays until the harness is gone.
+    /// Runs in the child process: prints the relay's ports, and relays until the harness is gone.
     static func serve(_ ports: [Int], adding delay: Duration) async throws {
         let routes = try ports.map { port in
             var route = relay_route(listener: -1, port: 0, target_port: CInt(port))

@@ -1,14 +1,14 @@
 import ArgumentParser
 import CRawRedis
 
-/// How far away the servers were.
+/// The network distance to the servers.
 struct RoundTrip: Sendable, Equatable, Codable {
-    /// By the relay; zero where there was none.
+    /// The delay that the relay added, or zero without a relay.
     var added: Duration
     /// The median time of a `PING` to the first node.
     var microseconds: Double
 
-    /// What the workloads of the headline are run with unless others are asked for.
+    /// The default delays of the main lock workloads.
     static let defaults: [Duration] = [.zero, .microseconds(300), .milliseconds(2)]
 }
 
@@ -26,7 +26,7 @@ extension RoundTrip {
         }
     }
 
-    /// A value of `--round-trip`.
+    /// Parses a value of `--round-trip`.
     static func parse(_ text: String) throws -> Duration {
         if text == "0" { return .zero }
         let units: [Substring: Double] = ["us": 1, "ms": 1e3, "s": 1e6]

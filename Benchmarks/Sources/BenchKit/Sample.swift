@@ -1,6 +1,6 @@
 import Histogram
 
-/// What one contender did in one round.
+/// The result of one contender in one round.
 struct Sample: Sendable {
     /// Pairs of acquire and release that succeeded.
     var operations = 0
@@ -8,15 +8,15 @@ struct Sample: Sendable {
     /// Nanoseconds for a pair.
     var latencies = Sample.emptyHistogram
     var errors = 0
-    /// What went wrong first.
+    /// The message of the first error.
     var firstError: String?
     /// How many pairs each worker had.
     var byWorker: [Int] = []
-    /// Of this process, user and system.
+    /// The user and system time of this process.
     var clientMicroseconds = 0.0
-    /// What the servers did, all nodes together; `nil` where others use them, too.
+    /// The counters of all nodes together, or `nil` if others use the servers too.
     var server: ServerDelta?
-    /// For how many pairs they did that: these need not be the ones that were timed.
+    /// The number of pairs that `server` covers. These need not be the pairs that were timed.
     var countedOperations = 0
 
     static var emptyHistogram: Histogram<UInt64> {
@@ -28,18 +28,18 @@ struct Sample: Sendable {
 
     func microseconds(percentile: Double) -> Double? { latencies.microseconds(percentile: percentile) }
 
-    /// The busiest worker's pairs over the laziest one's; 1 is fair.
+    /// The most pairs of any worker divided by the fewest. 1 is fair.
     var fairness: Double {
         guard let most = byWorker.max(), let fewest = byWorker.min() else { return 1 }
         return Double(most) / Double(max(fewest, 1))
     }
 
-    /// Without what tells of speed.
+    /// The sample without its timings.
     var untimed: Sample {
         Sample(errors: errors, firstError: firstError, server: server, countedOperations: countedOperations)
     }
 
-    /// All rounds of one contender as one.
+    /// Merges the rounds of one contender.
     static func merged(_ samples: [Sample]) -> Sample {
         var result = Sample()
         for sample in samples {
@@ -62,7 +62,8 @@ struct Sample: Sendable {
 }
 
 extension Histogram {
-    /// Of nanoseconds; `nil` when fewer than ten figures are beyond it: it would tell of chance.
+    /// Returns a percentile of nanosecond values in microseconds. Returns `nil` if fewer than ten values lie above it,
+    /// because the figure would then be mostly noise.
     func microseconds(percentile: Double) -> Double? {
         let beyond = Double(totalCount) * (100 - percentile) / 100
         return beyond > 9.99 ? Double(valueAtPercentile(percentile)) / 1000 : nil

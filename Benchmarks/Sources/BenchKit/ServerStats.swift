@@ -1,4 +1,4 @@
-/// What a server has counted since it started.
+/// A server's counters since it started.
 struct ServerStats: Sendable, Equatable {
     struct Command: Sendable, Equatable {
         var calls = 0
@@ -8,9 +8,9 @@ struct ServerStats: Sendable, Equatable {
     var commands: [String: Command] = [:]
     var reads = 0
     var memory = 0
-    /// Of its process, user and system.
+    /// The user and system time of the server's process.
     var processorSeconds = 0.0
-    /// Names that somebody is to be told of.
+    /// The number of keys that the server tracks for waiting clients.
     var trackedKeys = 0
 
     init() {}
@@ -43,13 +43,13 @@ struct ServerStats: Sendable, Equatable {
     }
 }
 
-/// What servers did between two looks, all of them together.
+/// The change in the servers' counters between two readings, summed over all servers.
 struct ServerDelta: Sendable, Equatable {
     var calls: [String: Int] = [:]
     var microseconds: [String: Int] = [:]
-    /// Of all clients together; `nil` where others than the harness are among them.
+    /// The reads for all clients together, or `nil` if clients other than the harness are among them.
     var reads: Int? = 0
-    /// Like ``reads``.
+    /// This is `nil` whenever ``reads`` is.
     var processorSeconds: Double? = 0
 
     init() {}
@@ -75,17 +75,18 @@ struct ServerDelta: Sendable, Equatable {
         return sum
     }
 
-    /// What the servers cannot tell apart by client.
+    /// Discards the figures that the servers do not count per client.
     mutating func forgetWhatOthersShare() { (reads, processorSeconds) = (nil, nil) }
 
-    /// Whether there was something among it that the harness counts as its own when it runs.
+    /// Whether the servers received any command that the harness would count as its own.
     var hasCommandsOfLocks: Bool { sent(["evalsha", "eval", "set", "del", Self.registration]) > 0 }
 
-    /// How many commands came over the wire: INFO counts what scripts call under the same names, so only the verbs that the
-    /// contender sends are looked at, and those that no script of a lock calls. For those that take a name without a script see ``groups``.
+    /// Returns the number of commands that were sent over the network. INFO also counts the calls inside scripts, so
+    /// only the contender's own verbs are counted here, which no lock script calls. ``groups`` handles the verbs of an
+    /// acquire without a script.
     ///
-    /// `CLIENT CACHING` counts twice. Whoever waits sends it with a `PTTL` of the name, in pairs, and the script that acquires
-    /// calls `PTTL`, too.
+    /// `CLIENT CACHING` counts twice. A waiter always sends it with a `PTTL`, which cannot be counted directly because
+    /// the acquire script calls `PTTL` too.
     func sent(_ verbs: Set<String>) -> Int {
         calls.reduce(0) { sum, command in
             guard verbs.contains(command.key) else { return sum }
@@ -97,28 +98,29 @@ struct ServerDelta: Sendable, Equatable {
         }
     }
 
-    /// Some commits take a free name by these, without a script, and `--against` may name one of them.
+    /// Some commits acquire a free name with these commands instead of a script, and `--against` may name such a
+    /// commit.
     static let plainAcquire: Set<String> = ["set", "xadd", "zadd", "pexpiretime"]
 
-    /// Whether the contender may send it in a group with `SET`, while its scripts call it as well.
+    /// Whether the contender may send this verb directly, along with `SET`, while its scripts also call it.
     private func isShared(_ verb: String, _ verbs: Set<String>) -> Bool {
         Self.plainAcquire.contains(verb) && verbs.isSuperset(of: Self.plainAcquire)
     }
 
-    /// How often a server was asked for a lock by plain commands: `SET` and `XADD`, or `SET`, `ZADD` and `PEXPIRETIME`.
+    /// The number of acquires by plain commands: `SET` and `XADD`, or `SET`, `ZADD` and `PEXPIRETIME`.
     ///
-    /// Of the scripts that were run, each release calls `DEL`, and each acquire that was refused `PTTL`. The others were granted, and
-    /// called `SET`.
+    /// Among the scripts, each release calls `DEL`, and each refused acquire calls `PTTL`. The remaining scripts are
+    /// granted acquires, which call `SET`.
     private var groups: Int {
         let refused = calls["pttl", default: 0] - calls[Self.registration, default: 0]
         let granted = calls["evalsha", default: 0] - calls["del", default: 0] - refused
         return max(0, calls["set", default: 0] - max(0, granted))
     }
 
-    /// What a client sends that wants to hear when a name is free.
+    /// The command that a client sends in order to be notified when a name becomes free.
     static let registration = "client|caching"
 
-    /// The server's time in them; that of a script includes what it calls.
+    /// Returns the server's time in these commands. A script's time includes the commands that it calls.
     func microseconds(_ verbs: Set<String>) -> Int {
         microseconds.reduce(0) { sum, command in
             guard verbs.contains(command.key) else { return sum }

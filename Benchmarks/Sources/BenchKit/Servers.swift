@@ -1,12 +1,12 @@
 import CRawRedis
 import TestSupport
 
-/// The nodes that are measured: private servers, or those that were given.
+/// The nodes that are measured: private servers, or those from `--node`.
 final class Servers: Sendable {
     let endpoints: [Endpoint]
-    /// Our own, in the order of `endpoints`; empty when servers were given.
+    /// The private servers, in the order of `endpoints`. Empty with `--node`.
     private let own: [RedisTestServer]
-    /// What a relay adds to each round trip to `endpoints`.
+    /// The delay that a relay adds to each round trip to `endpoints`.
     let delay: Duration
 
     private init(endpoints: [Endpoint], own: [RedisTestServer], delay: Duration = .zero) {
@@ -29,26 +29,27 @@ final class Servers: Sendable {
 
     var isPrivate: Bool { !own.isEmpty }
 
-    /// The first so many; `nil` when there are fewer.
+    /// Returns the first `count` servers, or `nil` if there are fewer.
     func first(_ count: Int) -> Servers? {
         guard endpoints.count >= count else { return nil }
         return Servers(endpoints: Array(endpoints.prefix(count)), own: Array(own.prefix(count)), delay: delay)
     }
 
-    /// Lends `body` the same servers, but further away by so much for each round trip. Only servers that were started here.
+    /// Runs `body` with the same servers behind a relay that adds `more` to each round trip. Private servers only.
     func further<Result>(
         by more: Duration, isolation: isolated (any Actor)? = #isolation, _ body: (Servers) async throws -> Result
     ) async throws -> Result {
         guard more > .zero else { return try await body(self) }
         guard isPrivate else { throw BenchmarkError("Only private servers get a relay.") }
-        // One relay for the whole delay: a second one behind it would add its own time.
+        // Use one relay for the whole delay, because a second relay would add its own overhead.
         return try await Relay.with(try own.map { try Endpoint($0.url).port }, adding: delay + more) { ports in
             let endpoints = try ports.map { try Endpoint("redis://127.0.0.1:\($0)") }
             return try await body(Servers(endpoints: endpoints, own: own, delay: delay + more))
         }
     }
 
-    /// What others do on the servers: these count the commands and the reads of all clients together.
+    /// The activity of other clients, which matters because the servers count commands and reads of all clients
+    /// together.
     struct Company: Sendable, Equatable {
         /// Others send commands that the harness counts.
         var isLocking = false
@@ -56,27 +57,27 @@ final class Servers: Sendable {
         var isReading = false
     }
 
-    /// Looks for a second, in which the harness must not send anything itself.
+    /// Watches the servers for a second, during which the harness must not send anything itself.
     func company() async throws -> Company {
         if isPrivate { return Company() }
         let watchers = try endpoints.map { try RawConnection($0) }
         let before = try watchers.map { try ServerStats($0) }
         try await Task.sleep(for: .seconds(1))
         let delta = ServerDelta(from: before, to: try watchers.map { try ServerStats($0) })
-        // The second look itself is one read of each server.
+        // The second INFO itself counts as one read on each server.
         return Company(isLocking: delta.hasCommandsOfLocks, isReading: delta.reads != watchers.count)
     }
 
-    /// The servers and this process on one core, or on all that it was started on. Only servers that were started here.
+    /// Pins the servers and this process to one core, or restores the original cores. Private servers only.
     ///
-    /// Returns whether it went; macOS has no such thing.
+    /// Returns whether that succeeded. macOS does not support pinning.
     func pin(_ isPinned: Bool) -> Bool {
         guard isPrivate else { return false }
         let processes = own.map(\.processIdentifier) + [getpid()]
         return processes.allSatisfy { raw_pin_process($0, isPinned ? 1 : 0) == 0 }
     }
 
-    /// SIGSTOP: the connections stay open, and nobody answers. Only a server that was started here.
+    /// Sends SIGSTOP to a private server. Its connections stay open, but it does not answer.
     func pause(_ index: Int) throws {
         guard own.indices.contains(index) else { throw BenchmarkError("Only private servers are stopped.") }
         try own[index].pause()

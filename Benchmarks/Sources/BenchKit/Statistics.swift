@@ -1,13 +1,13 @@
-/// Median, least and greatest of a few figures.
+/// The median, minimum and maximum of a few values.
 public struct Spread: Sendable, Equatable, Codable {
-    /// The middle one, or the mean of the two in the middle.
+    /// The middle value, or the mean of the two middle values.
     public var median: Double
-    /// The least.
+    /// The smallest value.
     public var min: Double
-    /// The greatest.
+    /// The greatest value.
     public var max: Double
 
-    /// `nil` for no figures, or for one that is no number.
+    /// Returns `nil` if there are no values, or if any value is not finite.
     public init?(_ values: [Double]) {
         let sorted = values.sorted()
         guard let first = sorted.first, let last = sorted.last, sorted.allSatisfy(\.isFinite) else { return nil }
@@ -17,7 +17,7 @@ public struct Spread: Sendable, Equatable, Codable {
         max = last
     }
 
-    /// The spread of `ours[i] / theirs[i]`: what was measured in the same round is compared.
+    /// Returns the spread of `ours[i] / theirs[i]`, which compares values from the same round.
     public static func ratio(of ours: [Double], to theirs: [Double]) -> Spread? {
         guard ours.count == theirs.count, theirs.allSatisfy({ $0 > 0 }) else { return nil }
         return Spread(zip(ours, theirs).map { $0 / $1 })

@@ -1,9 +1,9 @@
 import Foundation
 
-/// What an operation may ask for at most, as it is written in the repository. No time in it: these figures are the same on
-/// every machine, or nearly so.
+/// The counter limits of each operation, as committed in the repository. They include no timings, so they are nearly
+/// the same on every machine.
 package struct Thresholds: Sendable, Equatable, Codable {
-    /// By operation, then by counter: for each operation.
+    /// The limits for a single operation, keyed by operation and then by counter.
     package var limits: [String: [String: Double]]
 
     package init(limits: [String: [String: Double]] = [:]) {
@@ -29,7 +29,7 @@ package struct Thresholds: Sendable, Equatable, Codable {
         try text.write(to: URL(fileURLWithPath: file))
     }
 
-    /// With what was measured as the new limits, but for bytes: those are promised, and stay.
+    /// Returns the measured values as the new limits. Limits on bytes are promises, and stay unchanged.
     package func updated(to measured: [String: [String: Double]]) -> Thresholds {
         var new = measured
         for (operation, counters) in limits {
@@ -38,19 +38,19 @@ package struct Thresholds: Sendable, Equatable, Codable {
         return Thresholds(limits: new)
     }
 
-    /// How far above its limit a figure may be: little for what the code alone decides, more for what also depends on
-    /// which thread was quicker.
+    /// Returns how far a figure may exceed its limit: little if only the code determines it, and more if it also
+    /// depends on thread timing.
     static func allowance(of counter: String, limit: Double) -> Double {
         switch counter {
         case "allocations": max(limit * 0.05, 0.5)
-        // They also depend on the system's libraries, and on how many requests meet in a batch.
+        // The count also depends on the system's libraries, and on how many requests share a batch.
         case "instructions": limit * 0.1
         // The limit is a promise.
         case "bytes": 0
         case "writes", "reads": limit * 0.25 + 0.5
-        // A pair that wakes the client's thread on its way out does it twice.
+        // A pair that has to wake the client's thread wakes it twice.
         case "wakes": limit + 1
-        // A thread that is late finds more at once, and sleeps less often.
+        // A delayed thread finds more work at once, and sleeps less often.
         case "polls": limit + 2
         default: limit + 4
         }
@@ -68,7 +68,7 @@ package struct Thresholds: Sendable, Equatable, Codable {
         }
     }
 
-    /// What is above its limit, or has none.
+    /// Returns the figures that exceed their limit or have no limit.
     package func excesses(in measured: [String: [String: Double]]) -> [Excess] {
         measured.sorted { $0.key < $1.key }.flatMap { operation, counters in
             counters.sorted { $0.key < $1.key }.compactMap { counter, value in

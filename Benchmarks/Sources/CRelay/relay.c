@@ -17,7 +17,7 @@
 #include <sys/prctl.h>
 #endif
 
-// What one read has brought. One without bytes stands for the end of the stream.
+// The bytes of one read. An empty chunk marks the end of the stream.
 typedef struct chunk {
     struct chunk *next;
     uint64_t due_ns;
@@ -31,13 +31,14 @@ typedef struct side {
     chunk *first, *last;
 } side;
 
-// By descriptor. pselect() is used because poll() cannot wait for less than a millisecond, and macOS has no ppoll().
+// Indexed by descriptor. pselect() is used because poll() cannot wait for less than a millisecond, and macOS has no
+// ppoll().
 static side sides[FD_SETSIZE];
 static int highest;
 
 #if defined(__linux__)
 
-// pselect() takes time for each socket, which would slow a large crowd down. So it watches one epoll set in their place.
+// The cost of pselect() grows with the number of sockets, so it watches one epoll set instead of them all.
 static int readers;
 
 static int begin_reading(void) { return readers = epoll_create1(0); }
@@ -122,7 +123,7 @@ static void close_side(int descriptor) {
     close(descriptor);
 }
 
-// A client whose server cannot be reached is hung up on.
+// Closes the client's connection if its server cannot be reached.
 static void accept_client(const relay_route *route) {
     struct sockaddr_in address = loopback(route->target_port);
     int client = accept(route->listener, NULL, NULL);
@@ -154,7 +155,7 @@ static int receive(int descriptor, uint64_t delay_ns) {
     return 0;
 }
 
-// Writes what is due, as far as the peer takes it.
+// Writes the chunks that are due, until the peer's socket is full.
 static void deliver(int descriptor, uint64_t now) {
     side *from = &sides[descriptor];
     while (from->first != NULL && from->first->due_ns <= now) {
@@ -166,13 +167,13 @@ static void deliver(int descriptor, uint64_t now) {
         }
         ssize_t count = write(from->peer, first->bytes + first->written, first->length - first->written);
         if (count < 0 && (errno == EAGAIN || errno == EINTR)) return;
-        // A peer that is gone takes nothing more. Its own side sees the end, behind what it has sent before.
+        // Drop the chunk if the peer is gone. The peer's own side reads the end of the stream after any earlier data.
         first->written = count < 0 ? first->length : first->written + (size_t)count;
         if (first->written == first->length) drop_first(from);
     }
 }
 
-// Adds the sockets that must become writable, and answers for how many nanoseconds at most.
+// Adds the sockets that must become writable, and returns the longest time to wait, in nanoseconds.
 static uint64_t watch(fd_set *writable, uint64_t now) {
     uint64_t wait = 60000000000u;
     for (int descriptor = 0; descriptor <= highest; descriptor++) {

@@ -5,11 +5,11 @@ import RedisLocks
 ///
 /// The difference between two of them is what the longer reply costs.
 public struct Exchange: Sendable {
-    /// For people and for files.
+    /// The name in reports and in the thresholds file.
     public let name: String
     private let command: RedisCommand
 
-    /// The shortest reply there is, and one that looks like what a grant answers.
+    /// The shortest possible reply, and one that has the shape of a grant.
     public static let all = [
         Exchange(name: "command, short reply", command: RedisCommand("PING")),
         Exchange(
@@ -17,7 +17,7 @@ public struct Exchange: Sendable {
             command: RedisCommand("EVAL", "return {1, '1795551474000001', 10000, 1795551474000001}", "0")),
     ]
 
-    /// Sends it so many times, one after the other, over a connection that is made before `begin` and closed after `end`.
+    /// Sends the command `count` times in sequence. The connection is opened before `begin` and closed after `end`.
     public func run(_ count: Int, url: String, begin: () -> Void, end: () -> Void) async throws {
         let client = try RedisClient(url: RedisURL(url))
         for number in 0..<count + 100 {

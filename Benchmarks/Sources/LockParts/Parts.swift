@@ -3,17 +3,17 @@ import Hiredis
 import Reactor
 import RedisLocks
 
-/// A part of the library that is measured by itself.
+/// A part of the library that is measured in isolation.
 public struct Part: Sendable {
-    /// For people and for files.
+    /// The name in reports and in the thresholds file.
     public let name: String
-    /// Does it so many times. What is needed once is made outside the count.
+    /// Does the setup, which is not measured, and returns a function that runs the part `count` times.
     public let make: @Sendable () -> (_ count: Int) -> Void
 
-    /// All there are.
+    /// All parts.
     public static let all: [Part] = [decoding, quorum, fiveNodes, leases, timers, cancelledTimers]
 
-    /// Keeps the optimizer from leaving out what nobody looks at.
+    /// Keeps the optimizer from removing a value that is otherwise unused.
     @inline(never) static func use<Value>(_ value: Value) {}
 }
 
@@ -24,7 +24,7 @@ extension Part {
         try RedisLocks.Configuration().terms(names: names, ttl: nil, nodes: 5)
     }
 
-    /// What is written here cannot be refused.
+    /// The constants in this file are valid, so `make` cannot throw.
     private static func checked<Value>(_ make: () throws(LockError) -> Value) -> Value {
         do {
             return try make()
@@ -33,7 +33,7 @@ extension Part {
         }
     }
 
-    /// What a grant answers, from its bytes to a value, within the limits that a connection has.
+    /// Decodes the reply to a grant from bytes to a value, with a connection's limits in force.
     static let decoding = Part(name: "decode a grant") {
         let bytes = Array("*4\r\n:1\r\n$16\r\n1795551474000001\r\n:10000\r\n:1795551474000001\r\n".utf8)
         // Both last as long as the process.
@@ -73,7 +73,7 @@ extension Part {
         }
     }
 
-    /// A lease, from its grant over one renewal to its release.
+    /// A lease that is granted, renewed once and released.
     static let leases = Part(name: "lease, one renewal") {
         let (now, names) = (Instant.now, Self.names)
         return { count in
@@ -86,7 +86,7 @@ extension Part {
         }
     }
 
-    /// Timers that go off, among ten thousand that wait.
+    /// Timers that fire while ten thousand others are pending.
     static let timers = Part(name: "timer, fired") {
         let now = Instant.now
         var heap = TimerHeap()

@@ -2,9 +2,9 @@ import RedisLocks
 
 /// Tasks of one process that wait for one name.
 public enum Queue {
-    /// So many begin to wait between `begin` and `end`. Then they are cancelled.
+    /// Starts `count` waiting tasks between `begin` and `end`, and then cancels them.
     ///
-    /// Twice: what grows with the first crowd is there for the second.
+    /// It does so twice, so that the second pass reuses the buffers that the first has grown.
     public static func run(_ count: Int, url: String, begin: () -> Void, end: () -> Void) async throws {
         let locks = try RedisLocks(.node(url))
         let name = "bench-counted:queue"
@@ -13,9 +13,9 @@ public enum Queue {
         for _ in 0..<2 {
             begin()
             let tasks = (0..<count).map { _ in Task.detached { _ = try? await locks.acquire(name) } }
-            // To yield takes memory, too: as much as the tasks, where one of their threads is held up.
+            // Sleep instead of yielding: if a thread is delayed, the yields allocate as much memory as the tasks.
             while locks.engine.waiterCount < count { try await Task.sleep(for: .milliseconds(5)) }
-            // Behind all that the client has to do for them.
+            // This call returns only after the client has finished its work for the waiters.
             _ = await locks.engine.lease(of: key)
             end()
             for task in tasks { task.cancel() }

@@ -3,18 +3,18 @@ import Reservations
 import ReservationsSQLite
 import Synchronization
 
-/// A file with the store's own tables, and the statements by which the store makes a hold there: for a loop that sends the same
-/// without the library.
+/// Creates a file with the store's tables, and records the statements with which the store makes a hold. A loop can
+/// then send the same statements without the library.
 public struct StoreStatements: Sendable {
     /// From the transaction's beginning to its commit, with ?1 for the reservation's id, ?2 for its holder, ?3 for the bucket's
     /// row and ?4 for its item.
     public let texts: [String]
-    /// Items are this, and a number from 1 on.
+    /// An item's name is this prefix and a number that starts at 1.
     public static let itemPrefix = "bare "
-    /// The row of the first item's bucket; so great a number stands for nothing else.
+    /// The row id of the first item's bucket. It is so large that it cannot be confused with another number in the SQL.
     public static let firstRow: Int64 = 7_700_000_001
 
-    /// Makes the file, with so many items, and watches one hold.
+    /// Creates the file with `items` items, and records the statements of one hold.
     public static func make(at path: String, items: Int) async throws -> StoreStatements {
         let store = try await SQLiteReservationStore.open(path)
         do {
@@ -31,13 +31,13 @@ public struct StoreStatements: Sendable {
     private static func watch(_ store: SQLiteReservationStore, _ items: Int) async throws -> [String] {
         let seen = Seen()
         try await store.withDatabase { db in
-            // At once, for a thousand deliveries are a thousand commits.
+            // Insert all stock at once, because a thousand restocks would take a thousand commits.
             try db.inTransaction {
                 try db.execute(sql: stock, arguments: [items, firstRow - 1, itemPrefix])
                 return .commit
             }
             db.trace { event in
-                // Triggers show up as comments; the loop's statements set them off as well.
+                // Triggers appear as comments. Skip them, because the loop's statements fire them too.
                 if case .statement(let statement) = event, !statement.sql.hasPrefix("--") {
                     seen.texts.withLock { $0.append(statement.expandedSQL) }
                 }

@@ -4,9 +4,9 @@ import LockParts
 import RedisLocks
 import TestSupport
 
-/// Counts for each operation.
+/// Counts allocations and system calls per operation.
 enum Counted {
-    /// For each of `count` operations.
+    /// Returns the mean counts of `count` operations.
     static func figures(from before: counters, to after: counters, count: Int) -> [String: Double] {
         let share = { (field: KeyPath<counters, UInt64>) in
             Double(after[keyPath: field] - before[keyPath: field]) / Double(count)
@@ -17,17 +17,17 @@ enum Counted {
         ].mapValues { ($0 * 100).rounded() / 100 }
     }
 
-    /// A part touches neither sockets nor the kernel.
+    /// Reports only allocations, because a part makes no system calls.
     static func part(_ part: Part) -> [String: Double] {
         let run = part.make()
-        // Whatever grows once has grown.
+        // Warm up, so that one-time growth is not counted.
         run(1000)
         let before = counters_now()
         run(10_000)
         return figures(from: before, to: counters_now(), count: 10_000).filter { $0.key == "allocations" }
     }
 
-    /// Commands one after the other.
+    /// Counts commands that are sent one at a time.
     static func exchange(_ exchange: Exchange, url: String) async throws -> [String: Double] {
         var (before, after) = (counters_now(), counters_now())
         try await exchange.run(5000, url: url) {
@@ -38,7 +38,7 @@ enum Counted {
         return figures(from: before, to: after, count: 5000)
     }
 
-    /// Memory that a task takes when it begins to wait: its own, and what the client keeps of it.
+    /// Returns the memory of a task that begins to wait, including the client's state for it.
     static func waitingTask(url: String) async throws -> [String: Double] {
         var (before, after) = (counters_now(), counters_now())
         let count = 1000
@@ -50,10 +50,10 @@ enum Counted {
         return ["bytes": (Double(after.allocated_bytes - before.allocated_bytes) / Double(count)).rounded()]
     }
 
-    /// What a task does with a lock.
+    /// One use of a lock by a task.
     typealias Hold = @Sendable (_ locks: RedisLocks, _ name: String) async throws -> Void
 
-    /// Holds by so many tasks, each with a name of its own.
+    /// Counts the holds of `workers` tasks, each with its own name.
     static func holds(_ count: Int, workers: Int, locks: RedisLocks, _ hold: @escaping Hold) async throws -> [String:
         Double]
     {
@@ -68,7 +68,7 @@ enum Counted {
         return try calmest(periods)
     }
 
-    /// A server that stands still causes timeouts and retries. So of several periods, that with the fewest allocations counts.
+    /// A stalled server causes timeouts and retries, so only the period with the fewest allocations counts.
     private static let periods = 3
 
     private static func calmest(_ periods: [[String: Double]]) throws -> [String: Double] {
@@ -78,7 +78,7 @@ enum Counted {
         return calmest
     }
 
-    /// Leases that are held, and nothing else. The renewals of one more tell when to begin and to end.
+    /// Counts the renewals of idle leases. The renewal events of one extra lease mark the start and end of each period.
     static func renewals(by locks: RedisLocks, at server: RedisTestServer) async throws -> [String: Double] {
         var leases: [Lease] = []
         for number in 0..<1000 { leases.append(try await locks.acquire("bench-counted:\(number)", ttl: .seconds(9))) }
@@ -93,13 +93,13 @@ enum Counted {
         try await awaitRenewal()
         var periods: [[String: Double]] = []
         for _ in 0..<Self.periods {
-            // To ask the server takes memory, too.
+            // Querying the server allocates too, so it happens outside the period.
             let earlier = try server.commandCounts()["evalsha", default: 0]
             let before = counters_now()
             try await awaitRenewal()
             let after = counters_now()
             let count = try server.commandCounts()["evalsha", default: 0] - earlier
-            // Otherwise this task was late, and has found an event that was there already.
+            // A low count means that this task was late, and read an event that was already buffered.
             if count >= leases.count / 4 { periods.append(figures(from: before, to: after, count: count)) }
         }
         for lease in leases + [last] { try await lease.release() }

@@ -19,17 +19,17 @@ enum Instructions {
         print(table.text)
     }
 
-    /// What all threads of the client do for one lock and its release.
+    /// Returns the instructions of all of the client's threads for one acquire and release.
     static func ofLock() throws -> Double {
         let server = try RedisTestServer()
         defer { server.cleanUp() }
         return (try each(["--locks", server.url], few: 10, many: 110) / Double(workers)).rounded()
     }
 
-    /// What ``ofLock()`` counts, in a process of its own.
+    /// The work that ``ofLock()`` counts. It runs in a child process.
     static func takeLocks(at url: String, repetitions: Int) async throws {
         var configuration = RedisLocks.Configuration()
-        // Under valgrind, all takes fifty times as long.
+        // Under valgrind, everything takes fifty times as long.
         configuration.ttl = .seconds(60)
         configuration.nodeTimeout = .seconds(15)
         configuration.connectTimeout = .seconds(30)
@@ -39,7 +39,7 @@ enum Instructions {
         }
     }
 
-    /// What starting costs is in both runs.
+    /// Subtracts a short run from a long one, which cancels the startup cost.
     private static func each(_ arguments: [String], few: Int, many: Int) throws -> Double {
         try (count(arguments + ["\(many)"]) - count(arguments + ["\(few)"])) / Double(many - few)
     }

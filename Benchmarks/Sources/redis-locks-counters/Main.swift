@@ -7,7 +7,7 @@ import LockParts
 import RedisLocks
 import TestSupport
 
-/// Not asynchronous: valgrind, which counts a part's instructions, does not survive how an asynchronous main ends.
+/// `main` is synchronous because valgrind, which counts the instructions, crashes when an async `main` ends.
 @main
 struct Main {
     static func main() {

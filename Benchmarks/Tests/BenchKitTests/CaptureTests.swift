@@ -54,7 +54,7 @@ import Testing
         #expect(throws: BenchmarkError.self) {
             try CommandCapture.commands(in: [["SET", "seat", "a"], ["DEL", "seat"]], name: "seat")
         }
-        // A round in between, as a lock may need one with several nodes.
+        // An extra command between the acquire and the release, as a lock on several nodes may need.
         let sent = [["SET", "seat", Self.owner], ["EVALSHA", "seat", Self.owner], ["DEL", "seat", Self.owner]]
         var lines = (sent + [["ECHO", "seat:end"], ["SET", "seat", "late"]]).map { command in
             "1700000000.1 [0 127.0.0.1:5] " + command.map { "\"\($0)\"" }.joined(separator: " ")

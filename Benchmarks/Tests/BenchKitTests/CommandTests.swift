@@ -48,7 +48,7 @@ import Testing
             (["--node", "redis://127.0.0.1", "--node", "redis://:p@192.0.2.1"], "The password for 192.0.2.1"),
         ])
     func `what cannot work is refused before anything is measured`(arguments: [String], hint: String) throws {
-        // The parser's type of error is not public.
+        // The parser's error type is not public.
         let error = try #require(throws: (any Error).self) { try BenchCommand.parse(arguments) }
         #expect(BenchCommand.exitCode(for: error) == .validationFailure)
         #expect(BenchCommand.message(for: error).contains(hint), "\(BenchCommand.message(for: error))")

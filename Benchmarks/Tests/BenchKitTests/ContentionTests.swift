@@ -2,14 +2,15 @@ import Testing
 
 @testable import BenchKit
 
-/// What contests are judged by: who had the name, in which order, and whether ever two at once.
+/// Tests the analysis of contests: who held the name, in which order, and whether holds overlapped.
 @Suite struct ContentionTests {
     private static func hold(_ token: Int64, _ worker: Int64, _ began: UInt64, _ ended: UInt64) -> Hold {
         Hold(token: token, worker: worker, began: began, ended: ended)
     }
 
     @Test func `only another owner is a change, of the task or of the process`() throws {
-        // Workers 0 and 1 are one process, 2 and 3 another; in any order, as they come from several files.
+        // Workers 0 and 1 are in one process, and 2 and 3 in another. The holds are unordered, as they are in real
+        // runs.
         let history = try HoldHistory(
             [
                 Self.hold(5, 2, 600_000_000, 1_000_000_000), Self.hold(1, 0, 0, 100_000_000),
@@ -24,7 +25,7 @@ import Testing
     }
 
     @Test func `a task that keeps taking the name again is far from the ideal, however fast it is`() throws {
-        // Both have 500 holds of 2 ms in a second.
+        // Both histories have 500 holds of 2 ms in a second.
         let histories = try [250, 1].map { (inARow: Int64) in
             let holds = (0..<500).map { (turn: Int64) in
                 let began = UInt64(turn) * 2_000_000
@@ -41,7 +42,7 @@ import Testing
     }
 
     @Test func `a far process that starves shows in the share, in the longest wait, and in its own speed`() throws {
-        // In one second, processes 0 and 1 have four holds each. 2 and 3 get one, for which they have asked at the start.
+        // In one second, processes 0 and 1 get four holds each. Processes 2 and 3 ask at the start, and get one each.
         let starving = zip(Int64(0)..., [0, 1, 0, 1, 0, 1, 0, 1, 2, 3]).map { (turn: Int64, worker: Int64) in
             let began = UInt64(turn) * 100_000_000
             return Hold(
@@ -107,7 +108,7 @@ import Testing
                 return stats
             }
         }
-        // It is looked at twice in any case, for one look cannot tell.
+        // Even an idle server is read twice, because one reading cannot show that it is idle.
         var looks = 0
         try await CrowdWorkload.settle(names: 10, within: .seconds(60)) {
             looks += 1

@@ -4,7 +4,8 @@ import Testing
 @testable import BenchKit
 
 @Suite struct DatabaseWatchTests {
-    /// Whoever is first keeps the lock until somebody has waited for it during a whole look; the other one just waits.
+    /// The first session keeps the lock until the watch has taken a sample during a lock wait. The second session
+    /// waits.
     private static let contend = """
         DO $$
         DECLARE waited timestamptz;

@@ -7,7 +7,7 @@ import Testing
 
 @testable import BenchKit
 
-/// Servers that the harness has not started, and where it may not do everything.
+/// Tests runs on servers that the harness has not started, where its actions are restricted.
 @Suite(.timeLimit(.minutes(5))) struct GivenServerTests {
     @Test func `what was measured is written, though another file cannot be`() async throws {
         var options = RedisTestServer.Options()
@@ -26,7 +26,7 @@ import Testing
                 let report = try String(contentsOfFile: markdown, encoding: .utf8)
                 let rows = report.split(separator: "\n").filter { $0.hasPrefix("| ") }.dropFirst(2)
                 #expect(rows.map { $0.split(separator: "|")[0] } == [" library, withLock ", " raw ", " plain "])
-                #expect(rows.allSatisfy { $0.hasSuffix("| 0 |") }, "no errors")
+                #expect(rows.allSatisfy { $0.hasSuffix("| 0 |") }, "Every row must report zero errors")
             }
         }
     }
@@ -34,7 +34,7 @@ import Testing
     @Test func `the record of a restart is neither written nor changed on servers that a fleet may use`() async throws {
         let own = try await Servers.start(3)
         defer { own.cleanUp() }
-        // A durable server that has restarted: its clients know that it votes, and ours does not.
+        // Simulate a durable server that has restarted. The fleet's clients know that it may vote, but ours does not.
         let durable = try RawConnection(own.endpoints[0])
         try durable.query(["HSET", "redis-locks:boot", "rid", "earlier", "since", "0", "kept", "now"])
         let given = try Servers.given(own.endpoints.map(\.url))
@@ -52,7 +52,7 @@ import Testing
         defer { own.cleanUp() }
         try await OpenedLibrary.with(own) { library in
             #expect(try RawConnection(own.endpoints[2]).query(["HGET", "redis-locks:boot", "since"]) == "0")
-            // As after a restart: the nodes do not know what they have granted, and abstain.
+            // As after a restart, the nodes have forgotten their grants and must not vote.
             for endpoint in own.endpoints { try RawConnection(endpoint).query(["FLUSHALL"]) }
             let error = await #expect(throws: LockError.self) {
                 try await library.locks.acquire("seat", wait: .upTo(.zero)).release()
@@ -79,7 +79,7 @@ import Testing
                 try somebody.query(["XADD", "log", "MAXLEN", "1", "*", "a", "b"])
             }
         }
-        // If something throws: the end of the scope waits for the traffic.
+        // Stop the traffic even after a throw, because the end of the scope waits for it.
         defer { isOver.store(true, ordering: .relaxed) }
         let given = try Servers.given(own.endpoints.map(\.url))
         var context = Context(options: .quick, servers: given, progress: Progress(workloads: 1))

@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// The harness as a program that somebody ends in the middle.
+/// Tests the harness as a program that is killed during a run.
 @Suite struct InterruptionTests {
     @Test func `what it has started and written goes with it`() async throws {
         try await RedisTestServer.with { server in
@@ -10,7 +10,7 @@ import Testing
                 let round = ["--only", "hold", "--seconds", "300", "--node", server.url]
                 let harness = try SupervisedProcess("/usr/bin/env", ["TMPDIR=\(folder)", program] + round)
                 defer { harness.close() }
-                // To warm up, each contender has a fifth of a second, and a hold takes two milliseconds.
+                // The warm-up gives each contender 0.2 s of 2 ms holds, so 1,000 releases mean that it is over.
                 try await waitUntil("the round has begun") { try server.commandCounts()["del", default: 0] > 1_000 }
                 #expect(try !entries(of: folder).isEmpty)
                 try harness.kill()

@@ -6,9 +6,9 @@ import Testing
 
 @testable import BenchKit
 
-/// pgbench on a real server: it must do the work that the library is compared by.
+/// Checks on a real server that pgbench does the same work as the library, so that the comparison is fair.
 @Suite(.serialized) struct PgbenchTests {
-    /// A server that logs every statement, a store in it, and pgbench with two connections.
+    /// Runs `body` with a server that logs every statement, a store on it, and pgbench with two connections.
     private static func with(
         _ body: (PostgreSQLTestCluster, PostgreSQLReservationStore, Pgbench) async throws -> Void
     ) async throws {
@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    /// Which of the schema's functions were called, in their order. The library sends a lone call as a batch of one.
+    /// Returns the schema's functions that `body` called, in order. The library sends a single call as a batch of one.
     private static func calls(
         in cluster: PostgreSQLTestCluster, _ body: () async throws -> Void
     ) async throws -> [String] {
@@ -87,7 +87,7 @@ import Testing
         try await Self.with { cluster, store, pgbench in
             let items = (1...10).map { Bucket.counted("bench \($0)") }
             try await ReservationStage.stock(Dictionary(uniqueKeysWithValues: items.map { ($0, 1_000) }), in: store)
-            // Somebody with a token of Redis, whose clock it is made of, was here before.
+            // Set the fences as an earlier lock holder would have: tokens are derived from Redis' clock.
             let token = Int64(Date().timeIntervalSince1970 * 1_000_000)
             let touched = try await Program.run(
                 "\(cluster.programs)/psql",
@@ -95,7 +95,7 @@ import Testing
             #expect(touched.count { $0 == "1" } == 10)
             _ = try await pgbench.run(.call(.fenced), items: 10, count: 200, demand: .lives)
             let states = try await store.states(of: items)
-            // 160 and 120 of 400, and chance.
+            // Of 400 holds, about 160 are sold and 120 stay held. The ranges allow for chance.
             #expect((100...220).contains(states.reduce(0) { $0 + $1.sold }))
             #expect((60...180).contains(states.reduce(0) { $0 + $1.held }))
         }

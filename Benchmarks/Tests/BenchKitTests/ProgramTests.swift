@@ -2,9 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The harness as a program, with the processes that it starts. No time is judged.
+/// Tests the harness as a program, with its child processes. Speed is not checked.
 @Suite(.timeLimit(.minutes(5))) struct ProgramTests {
-    /// The lines of JSON of a run that is as short as can be.
+    /// Returns the JSON rows of the shortest possible run.
     private static func rows(_ arguments: [String]) async throws -> [[String: Any]] {
         let text = try await withTemporaryDirectory { folder in
             let short = ["--quick", "--rounds", "1", "--seconds", "0.1", "--json", "\(folder)/run.json"]
@@ -37,7 +37,7 @@ import Testing
             let expected = speeds[many] / speeds[many - 1]
             #expect(abs(ratios[many] - expected) < 0.001)
         }
-        // To join, to collect the grant, and to leave.
+        // A hold takes three commands: join the queue, collect the grant, and release.
         #expect(figures("commands_per_op").suffix(2).allSatisfy { $0 >= 3 })
         #expect(figures("script_us_per_hold").suffix(2).allSatisfy { $0 > 0 })
     }

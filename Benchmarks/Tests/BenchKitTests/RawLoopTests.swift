@@ -5,7 +5,7 @@ import Testing
 
 @testable import BenchKit
 
-/// The baselines on real servers: they must do the work that they are compared by.
+/// Checks on real servers that the baselines do the same work as the library, so that the comparison is fair.
 @Suite(.serialized) struct RawLoopTests {
     private static func contender(
         _ servers: Servers, _ commands: [LockCommands], depth: Int = 1, names: Int, half: RawContender.Half = .both,
@@ -24,7 +24,7 @@ import Testing
             settings: .init(prefix: "seat:", names: 1, maximumPairs: pairs))
     }
 
-    /// The plain loop releases by a script.
+    /// The plain loop uses a script only to release.
     private static func releases(_ connection: RawConnection) throws -> Int {
         try ServerStats(connection).commands["evalsha"]?.calls ?? 0
     }
@@ -33,7 +33,7 @@ import Testing
         try RawConnection(servers.endpoints[node]).query(["GET", key])
     }
 
-    /// The last token that a node has given out, whatever for.
+    /// Returns the last token that a node has issued for any name.
     private static func lastToken(on servers: Servers, node: Int = 0) throws -> Int64? {
         let connection = try RawConnection(servers.endpoints[node])
         guard servers.endpoints.count == 1 else {
@@ -89,7 +89,7 @@ import Testing
         defer { servers.cleanUp() }
         try await OpenedLibrary.with(servers) { library in
             let contender = try Self.contender(servers, library.commands, depth: 8, names: 16, pairs: 160)
-            // A client that is far away, or whose nodes' clocks are ahead, has been here before.
+            // Simulate tokens from a client that is far away, or whose nodes' clocks are ahead.
             for node in servers.endpoints { try Self.raiseLanes(node, by: 60_000_000) }
             let raised = try (0..<3).compactMap { try Self.lastToken(on: servers, node: $0) }.max() ?? 0
             let sample = try await contender.run(seconds: 30)
@@ -106,7 +106,7 @@ import Testing
         defer { servers.cleanUp() }
         let contender = try Self.majority(servers, pairs: 3)
         let watcher = try RawConnection(servers.endpoints[0])
-        // Its late answers differ from those of the others: all are refusals.
+        // The late node refuses every request, so its answers differ from those of the others.
         let late = try RawConnection(servers.endpoints[2])
         try late.query(["SET", "seat:0", "somebody else"])
         try servers.pause(2)
@@ -116,7 +116,7 @@ import Testing
         let sample = try await running
         #expect(sample.operations == 3 && sample.errors == 6)
         #expect(try Self.releases(late) == 3)
-        // What was late is not taken for an answer to the next run.
+        // The late answers must not be mistaken for answers to the next run.
         try late.query(["DEL", "seat:0"])
         let next = try await contender.run(seconds: 30)
         #expect(next.operations == 3 && next.errors == 0)

@@ -3,9 +3,9 @@ import Testing
 
 @testable import BenchKit
 
-/// The relay of `--round-trip`, before real servers.
+/// Tests the relay of `--round-trip` in front of real servers.
 @Suite(.timeLimit(.minutes(5))) struct RelayTests {
-    /// Lends two servers, and an endpoint for each that leads through one relay.
+    /// Runs `body` with two servers, and an endpoint for each that leads through one relay.
     private static func with(
         adding delay: Duration = .milliseconds(1), _ body: (Servers, [Endpoint]) async throws -> Void
     ) async throws {

@@ -226,7 +226,7 @@ import Testing
                 .map(\.held)
             let findings = try await store.audit(grace: .seconds(3_600)).findings
             await store.close()
-            // One was made to see how the store does it.
+            // The extra hold is the one from which the store's statements were recorded.
             #expect(held.reduce(0, +) == Int((speed * seconds).rounded()) + 1 && held[3] == 0)
             #expect(speed > 0 && findings.isEmpty)
         }

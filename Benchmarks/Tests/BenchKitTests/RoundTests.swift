@@ -5,7 +5,7 @@ import Testing
 @testable import BenchKit
 
 @Suite struct RoundTests {
-    /// Who ran, and for how long.
+    /// Records which contender ran, and for how long.
     private final class Log: Sendable {
         let turns = Mutex<[(name: String, seconds: Double)]>([])
     }
@@ -35,7 +35,7 @@ import Testing
         let samples = try await rounds.run(runners) { _ in }
         #expect(samples.map { $0.map(\.operations) } == [[20, 20], [20, 20], [1, 1]])
         #expect(samples.joined().allSatisfy { abs($0.seconds - 1) < 1e-9 })
-        // Behind the warming up, nobody is ever more than a turn ahead.
+        // After the warm-up, no contender is ever more than one turn ahead.
         var lead = 0
         for turn in log.turns.withLock({ $0 }).dropFirst(runners.count) where turn.name != "slow" {
             lead += turn.name == "a" ? 1 : -1
@@ -59,7 +59,7 @@ import Testing
 
         func run(seconds: Double) async throws -> Sample {
             let count = try server.commandCounts()["info", default: 0]
-            // Its own do not count.
+            // Subtract this contender's own INFO calls.
             looks.withLock { $0.append(count - $0.count) }
             try server.command("ECHO", "pair")
             return Sample(operations: 1, seconds: seconds, byWorker: [1])
@@ -83,7 +83,7 @@ import Testing
         #expect(row.commandsPerOp == 1)
     }
 
-    /// The warming up and 40 turns; then a look before and behind each that is counted.
+    /// No INFO during the warm-up and the 40 timed turns, and then one before and one after each counted turn.
     private static let expectedLooks: [Int] =
         Array(repeating: 0, count: 41) + Array(stride(from: 1, to: 2 * Rounds.countedTurns, by: 2))
 

@@ -42,7 +42,7 @@ import Testing
         for percentile in stride(from: 0.0, to: 100, by: 5) {
             #expect(counted.valueAtPercentile(percentile) == recorded.valueAtPercentile(percentile))
         }
-        // What took too long for any class is in the last one.
+        // A time that exceeds all classes is counted in the last one.
         raw_count_time(&classes, .max)
         #expect(classes.last == 1)
     }

@@ -6,7 +6,7 @@ let products = ["RedisLocks", "RedisLocksTesting", "Reservations", "Reservations
 let package = Package(
     name: "Shop",
     platforms: [.macOS(.v15)],
-    // By version, for only then does SwiftPM refuse unsafe flags. Tests/Compatibility/install sets the variable.
+    // SwiftPM refuses unsafe flags only in a dependency by version. Tests/Compatibility/install sets the variable.
     dependencies: [.package(url: Context.environment["REDIS_LOCKS_URL"] ?? "", from: "1.0.0")],
     targets: [
         .executableTarget(name: "Shop", dependencies: products.map { .product(name: $0, package: "swift-redis-locks") })

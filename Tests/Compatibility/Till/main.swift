@@ -3,7 +3,8 @@ import Reservations
 import ReservationsPostgreSQL
 import ReservationsSQLite
 
-// Built with the library of each release by ../mixed-fleet. It does on one store what each line of its input says, and answers with a line.
+// ../mixed-fleet builds this program with the library of each release. It runs each input line as a command on one
+// store, and prints one line in reply.
 
 func answer(_ words: [String], _ store: any QueueingReservationStore) async throws -> String {
     switch words[0] {

@@ -1,10 +1,10 @@
 import Reservations
 
-/// What is on sale in a situation, and what its buyers ask for.
+/// The stock and the buyers' requests of one scenario.
 struct Demand: Sendable {
     let stock: [StockLevel]
     private let options: Set<String>
-    /// Each item is here in proportion to its popularity.
+    /// Each item is repeated in proportion to its popularity.
     private let items: [String]
     private static let nights: [String] = (1...30).map { "2031-03-\($0 / 10)\($0 % 10)" }
 
@@ -21,7 +21,7 @@ struct Demand: Sendable {
         }
     }
 
-    /// Makes one purchase under a new name.
+    /// Makes one purchase as a new buyer.
     func buy(from service: ReservationService) async throws(ReservationError) -> Reservation {
         let buyer: String = "buyer \(Int.random(in: 0 ... .max))"
         if options.contains("seats") {

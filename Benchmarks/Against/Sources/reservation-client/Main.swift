@@ -4,12 +4,12 @@ import Reservations
 import ReservationsPostgreSQL
 import ReservationsSQLite
 
-/// Buyers make one hold after the other. It prints the holds per second, their p99 in microseconds, the percentage of calls
-/// that failed, and the peak memory in MiB.
+/// Runs buyers that each make holds in a loop. Prints the holds per second, their p99 in microseconds, the percentage
+/// of calls that failed, and the peak memory in MiB.
 ///
-/// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items, processes,
-/// and options: `limit` for a limit for each buyer, `confirm` to confirm each hold, `zipf` for items of very unequal popularity,
-/// and `carts`, `stays` or `seats` for what a buyer asks for.
+/// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items,
+/// processes, and options. The options are `limit` for a limit per buyer, `confirm` to confirm each hold, `zipf` for
+/// items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
 @main
 struct Main {
     private struct Failure: Error {
@@ -19,7 +19,7 @@ struct Main {
     private struct Tally {
         var units: Int = 0
         var failures: Int = 0
-        /// Of the purchases that succeeded.
+        /// The latencies of successful purchases.
         var latencies: [Duration] = []
     }
 
@@ -31,7 +31,7 @@ struct Main {
             throw Failure(message: "This program is for scripts/bench.")
         }
         var lockSettings = RedisLocks.Configuration()
-        // As in the harness: the server may belong to a fleet that runs.
+        // As in the harness, the guard is off because a running fleet may use the server.
         lockSettings.restartGuard = .unsafeOff
         lockSettings.unsafeAllowPlaintextPasswords = true
         let locks = try RedisLocks(.node(words[1]), configuration: lockSettings)
@@ -49,7 +49,7 @@ struct Main {
         try await service.inventory.set(demand.stock, terms: terms, actor: "stock")
         let confirms = words[8...].contains("confirm")
 
-        // To open the connections, and to make the plans.
+        // The warm-up opens the connections and creates the query plans.
         let warmUp = try await buy(demand, from: service, buyers: min(buyers, 32), seconds: 0.3, confirms: confirms)
         try await meet(processes, at: "start", in: service)
         let start = ContinuousClock.now
@@ -90,7 +90,7 @@ struct Main {
         print(Double(holds) / seconds, p99 / .microseconds(1), failed, kibibytes / 1_024)
     }
 
-    /// Returns when so many processes have called it.
+    /// A barrier: returns when `processes` processes have called it.
     private static func meet(_ processes: Int, at name: String, in service: ReservationService) async throws {
         try await service.restock(.counted(name), by: 1, actor: "stock", key: "\(ReservationID.make())")
         let deadline = ContinuousClock.now + .seconds(120)
@@ -116,7 +116,7 @@ struct Main {
         }
     }
 
-    /// One buyer, who goes on after `busy`, and stops when a hall is sold out.
+    /// Runs one buyer, which continues after `busy` and stops when the hall is sold out.
     private static func buy(
         _ demand: Demand, from service: ReservationService, until end: ContinuousClock.Instant, confirms: Bool
     ) async throws -> Tally {

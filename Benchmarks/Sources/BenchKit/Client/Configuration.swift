@@ -1,18 +1,18 @@
 import RedisLocks
 
 extension RedisLocks.Configuration {
-    /// What every client here starts from.
+    /// The base configuration of all benchmark clients.
     static var benchmark: Self {
         var configuration = Self()
-        // The command line was asked about it, before anything was sent.
+        // `BenchCommand.validate()` has already checked that the user allows this.
         configuration.unsafeAllowPlaintextPasswords = true
-        // Servers that were given may belong to a fleet that runs. The harness does not know which of them are durable: a
-        // record that it wrote about a restart would keep them from voting for everybody.
+        // A running fleet may use the servers from `--node`. The harness does not know which of them are durable, and a
+        // restart record that it wrote would stop them from voting for all clients.
         configuration.restartGuard = .unsafeOff
         return configuration
     }
 
-    /// On servers that were started for this run, the library is measured as it is used: with the restart guard.
+    /// Turns the restart guard on for private servers, so that the library is measured as users run it.
     func guarded(if isPrivate: Bool) -> Self {
         var configuration = self
         if isPrivate { configuration.restartGuard = .automatic }

@@ -1,15 +1,16 @@
 import Foundation
 
-/// What a process that the harness starts is for.
+/// The role of a child process of the harness.
 enum ContenderRole: Sendable, Equatable, Codable {
-    /// Takes part in a contest: `go SECONDS FILE`, answered by `done CPU` when its holds are in the file.
+    /// Takes part in a contest. It answers `go SECONDS FILE` with `done CPU` once it has written its holds to the file.
     case contest(Contest, urls: [String], isPrivate: Bool)
-    /// Waits for a name: `wait NAME`, answered by when it got it. Or takes one and keeps it, to be killed: `hold NAME`.
+    /// `wait NAME` waits for a lock, and answers with the time of the grant. `hold NAME` takes a lock and keeps it
+    /// until the process is killed.
     case wait(url: String)
-    /// Many tasks wait: `start` (or `sleep`: without a lock), `spend SECONDS` (its processor time), `memory`, `cancel`
-    /// (how long that took).
+    /// Runs many waiting tasks. The commands are `start`, `sleep` (tasks without a lock), `spend SECONDS` (reports the
+    /// processor time), `memory` and `cancel` (reports how long cancellation took).
     case crowd(prefix: String, names: Int, tasks: Int, url: String)
-    /// Delays what goes to these ports, and what comes back.
+    /// Delays the traffic to and from these ports.
     case relay(ports: [Int], delay: Duration)
 
     private static let mark = "--as-contender"
@@ -18,7 +19,7 @@ enum ContenderRole: Sendable, Equatable, Codable {
         get throws { [Self.mark, String(decoding: try JSONEncoder().encode(self), as: UTF8.self)] }
     }
 
-    /// `nil` when the arguments ask for no role.
+    /// Returns `nil` if the arguments name no role.
     init?(arguments: [String]) throws {
         guard arguments.count == 2, arguments[0] == Self.mark else { return nil }
         self = try JSONDecoder().decode(Self.self, from: Data(arguments[1].utf8))

@@ -1,28 +1,28 @@
 import CRawRedis
 import RedisLocks
 
-/// Tasks of one process that all want one name.
+/// Tasks of one process that compete for one name.
 struct Contest: Sendable, Equatable, Codable {
     var name: String
-    /// The number of the first of them.
+    /// The number of the first worker.
     var firstWorker = 0
     var workers: Int
-    /// For how long each keeps the lock; zero: it is given back at once.
+    /// How long each worker keeps the lock. With zero, it releases the lock at once.
     var hold: Duration = .zero
-    /// Whether by `withLock`, instead of `acquire` and `release`.
+    /// Whether workers use `withLock` instead of `acquire` and `release`.
     var hasBody = true
-    /// Whether each has a name of its own instead, and so nobody waits.
+    /// Whether each worker has its own name, so that none waits.
     var hasOwnNames = false
-    /// Whether by `withLock` in the mode `.fair`.
+    /// Whether workers use `withLock` in the mode `.fair`.
     var isFair = false
-    /// Whether each has a client of its own, and so behaves like a process.
+    /// Whether each worker has its own client, and so behaves like a process.
     var hasOwnClients: Bool = false
-    /// Whether each takes the lock only once.
+    /// Whether each worker takes the lock only once.
     var arrivesOnce: Bool = false
 
     static let ttl: Duration = .seconds(10)
 
-    /// The holds of all of them, unordered.
+    /// Returns the holds of all workers, unordered.
     func run(on clients: [RedisLocks], seconds: Double) async throws -> [Hold] {
         let end = raw_now_ns() + UInt64(seconds * 1e9)
         return try await withThrowingTaskGroup(of: [Hold].self) { group in
@@ -63,14 +63,14 @@ struct Contest: Sendable, Equatable, Codable {
     /// Longer than any round: a task that starves is a result, not an error.
     static let wait = Wait.upTo(.seconds(3600))
 
-    @inline(__always)  // A frame of the harness would be counted as the library's.
+    @inline(__always)  // Otherwise this call's async frame would count as a cost of the library.
     private func keep(_ lease: Lease, as worker: Int) async throws -> Hold {
         let began = raw_now_ns()
         if hold > .zero { try await Task.sleep(for: hold, tolerance: .zero) }
         return Hold(token: lease.fencingToken, worker: Int64(worker), began: began, ended: raw_now_ns())
     }
 
-    /// In a process of its own: runs whenever the harness says so.
+    /// Runs in a child process, and performs one contest for each `go` from the harness.
     func serve(_ urls: [String], isPrivate: Bool) async throws {
         let nodes: LockNodes = urls.count == 1 ? .node(urls[0]) : .redlock(urls)
         let clients: [RedisLocks] = try (0..<(hasOwnClients ? workers : 1)).map { _ in

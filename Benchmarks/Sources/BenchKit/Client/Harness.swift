@@ -1,10 +1,11 @@
 import Foundation
 
-/// The harness, as a process that it has started sees it.
+/// A child process's connection to the harness that started it.
 ///
-/// `Benchmarks/Against` builds this folder with the library of other commits, so it uses nothing else of the harness.
+/// `Benchmarks/Against` builds this folder with the library of other commits, so the folder must not depend on the rest
+/// of the harness.
 enum Harness {
-    /// Plays the role that the command line asks for, to this process's end. Returns if it asks for none.
+    /// Runs the role that the command line names, and then ends the process. Returns only if it names no role.
     static func serve(_ play: @Sendable (ContenderRole) async throws -> Void) async {
         do {
             guard let role = try ContenderRole(arguments: Array(CommandLine.arguments.dropFirst())) else { return }
@@ -12,7 +13,7 @@ enum Harness {
         } catch {
             say("failed \(error)")
         }
-        // Not by exit(), which may wait for the thread that reads.
+        // exit() might wait for the thread that reads standard input.
         _exit(1)
     }
 
@@ -20,10 +21,10 @@ enum Harness {
         FileHandle.standardOutput.write(Data((line + "\n").utf8))
     }
 
-    /// What the harness says, line by line. To be asked for once.
+    /// Returns the lines that the harness sends. Call it only once.
     ///
-    /// At its end this process ends, too, whatever it does: the harness has gone, and the rest of a round would only load the
-    /// servers. What is held then expires.
+    /// The process exits when its input closes: the harness is gone, and the rest of a round would only load the
+    /// servers. Any locks that are still held then expire.
     static func lines() -> AsyncStream<String> {
         AsyncStream { lines in
             Thread.detachNewThread {

@@ -1,20 +1,20 @@
 import Foundation
 
-/// One time that somebody held the lock. Plain words, for files that processes write to one another.
+/// One hold of the lock. It has only integer fields, so that processes can exchange it as raw bytes in files.
 struct Hold: Sendable, Equatable {
     var token: Int64
-    /// Of all processes together.
+    /// The worker's number, which is unique across processes.
     var worker: Int64
-    /// By the machine's monotonic clock, which all its processes share: after the lock was granted, before it was given back.
+    /// The times after the grant and before the release, on the monotonic clock that all processes share.
     var began: UInt64
     var ended: UInt64
-    /// When the lock was asked for, and when its release had returned.
+    /// The times at which the lock was requested, and at which its release returned.
     var asked: UInt64 = 0
     var released: UInt64 = 0
 }
 
 extension [Hold] {
-    /// For another process.
+    /// Writes the holds for another process to read.
     func write(to path: String) throws {
         try withUnsafeBytes { try Data($0).write(to: URL(fileURLWithPath: path)) }
     }

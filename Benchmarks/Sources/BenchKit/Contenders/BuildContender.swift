@@ -1,4 +1,4 @@
-/// As ``LibraryContender``, but in a process of its own, which may have the library of another commit.
+/// Like ``LibraryContender``, but runs in a child process, which may use the library of another commit.
 final class BuildContender: Contender {
     let name: String
     let verbs: Set<String>

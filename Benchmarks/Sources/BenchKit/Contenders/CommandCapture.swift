@@ -1,12 +1,12 @@
 import RedisLocks
 
-/// Learns what the library sends by watching it take one lock and give it back.
+/// Records the commands that the library sends to acquire and release one lock.
 ///
-/// So the baseline runs the library's commands as they are, byte by byte, whatever the library becomes.
+/// The baseline replays them byte for byte, so it follows any change in the library.
 struct CommandCapture {
-    /// Takes a lock through `locks` and answers the commands of each node.
+    /// Takes a lock through `locks`, and returns the commands that each node received.
     ///
-    /// - Throws: when a node refuses MONITOR, or the library sends something else than one command for each half.
+    /// - Throws: if a node refuses MONITOR, or if the acquire or the release is not exactly one command.
     static func watch(_ locks: RedisLocks, nodes: [Endpoint], ttl: Duration) async throws -> [LockCommands] {
         // The first lock connects and loads the scripts.
         try await locks.acquire("\(Context.mark):capture:first", ttl: ttl).release()
@@ -15,7 +15,7 @@ struct CommandCapture {
         return try await undisturbed { try await one(locks, nodes: nodes, monitors: monitors, ttl: ttl) }
     }
 
-    /// Captures again what could not be understood: a server that stands still for a moment is asked twice for a lock.
+    /// Repeats a failed capture: if a server stalls for a moment, the library sends its request twice.
     static func undisturbed(
         attempts: Int = 5, _ capture: () async throws -> [LockCommands]
     ) async throws -> [LockCommands] {
@@ -35,16 +35,17 @@ struct CommandCapture {
 
     private static func seen(of name: String, by monitors: [RawConnection], _ nodes: [Endpoint]) throws -> [[[String]]]
     {
-        // Comes behind everything that the lock has sent to this node so far.
+        // This marker follows everything that the lock has sent to the node so far.
         for node in nodes { try RawConnection(node).query(["ECHO", "\(name):end"]) }
         return monitors.map { monitor in seen(of: name) { monitor.nextLine(milliseconds: 5000) } }
     }
 
-    /// What clients have sent about this name: both halves, and whatever else came before the end was told.
+    /// Returns the commands that clients sent for this name: the acquire, the release, and any others before the
+    /// marker.
     static func seen(of name: String, _ nextLine: () -> String?) -> [[String]] {
         var seen: [[String]] = []
         var isOver = false
-        // With several nodes, the slower ones may get their part after the end.
+        // With several nodes, the slower ones may receive their commands after the marker.
         while !isOver || seen.count < 2, let line = nextLine() {
             guard let command = MonitorLine(line), !command.isFromScript else { continue }
             if command.arguments == ["ECHO", "\(name):end"] { isOver = true }
@@ -53,7 +54,7 @@ struct CommandCapture {
         return seen
     }
 
-    /// The owner is what both halves share besides the name.
+    /// The owner value is the argument, other than the name, that the acquire and the release share.
     static func commands(in seen: [[String]], name: String) throws -> LockCommands {
         guard seen.count == 2 else {
             throw BenchmarkError("The library sent \(seen.count) command(s) for a lock; the raw loop expects two.")
@@ -65,7 +66,7 @@ struct CommandCapture {
             release: CommandTemplate(seen: seen[1], name: name, owner: owner))
     }
 
-    /// A script's digest is as long, and a name may be.
+    /// A script's digest also has 40 bytes, and a name may have 40 too.
     private static func isOwner(_ argument: String, in command: [String], name: String) -> Bool {
         argument.utf8.count == 40 && argument != name && argument != command[1]
     }

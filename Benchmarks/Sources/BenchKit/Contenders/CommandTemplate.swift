@@ -1,6 +1,6 @@
 import CRawRedis
 
-/// One command with places for the lock's name, its owner and its token.
+/// One command with placeholders for the lock's name, its owner value and its token.
 struct CommandTemplate: Sendable, Equatable {
     enum Part: Sendable, Equatable {
         case literal(String)
@@ -16,7 +16,7 @@ struct CommandTemplate: Sendable, Equatable {
         self.parts = parts
     }
 
-    /// Takes apart a command that was seen: where `name`, `owner` and a token stood in it.
+    /// Creates a template from a captured command, by replacing `name`, `owner` and any token with placeholders.
     init(seen arguments: [String], name: String, owner: String) {
         parts = arguments.map { argument in
             if argument == owner { return .owner }
@@ -26,14 +26,14 @@ struct CommandTemplate: Sendable, Equatable {
         }
     }
 
-    /// The time in microseconds, in this century.
+    /// A token looks like a Unix time in microseconds in this century.
     private static func isToken(_ argument: String) -> Bool {
         argument.utf8.count == 16 && Int64(argument).map { $0 > 1_000_000_000_000_000 } == true
     }
 
     var hasToken: Bool { parts.contains(.token) }
 
-    /// In lower case, as INFO has it.
+    /// The command's name in lower case, as INFO reports it.
     var verb: String { filled(name: "", owner: "")[0].lowercased() }
 
     func filled(name: String, owner: String, token: String = "") -> [String] {
@@ -48,14 +48,14 @@ struct CommandTemplate: Sendable, Equatable {
     }
 }
 
-/// What takes a lock and gives it back, on one node.
+/// The commands that acquire and release a lock on one node.
 struct LockCommands: Sendable, Equatable {
     var acquire: CommandTemplate
     var release: CommandTemplate
 
     var verbs: Set<String> { [acquire.verb, release.verb] }
 
-    /// What other libraries send: a key that must not exist, and a script that deletes it if it is still ours.
+    /// The commands of other libraries: `SET NX`, and a script that deletes the key if it still has our owner value.
     static func plain(ttl: Int, releaseDigest: String) -> LockCommands {
         LockCommands(
             acquire: CommandTemplate([
@@ -67,13 +67,13 @@ struct LockCommands: Sendable, Equatable {
             ]))
     }
 
-    /// The script of the Redis documentation, which nearly every library has.
+    /// The script from the Redis documentation, which nearly every library uses.
     static let plainReleaseScript = """
         if redis.call("get",KEYS[1]) == ARGV[1] then return redis.call("del",KEYS[1]) else return 0 end
         """
 }
 
-/// Templates as C has them. Owns the memory behind them.
+/// The templates as C structures. This object owns their memory.
 final class RawTemplates: @unchecked Sendable {  // Guard: never changed after init.
     private var strings: [UnsafeMutablePointer<CChar>] = []
     private var tables: [UnsafeMutableBufferPointer<raw_argument>] = []

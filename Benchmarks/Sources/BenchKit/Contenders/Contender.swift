@@ -1,12 +1,12 @@
-/// Whoever takes part in a workload: the library, a baseline, another library.
+/// A participant in a workload: the library, a baseline or another library.
 protocol Contender: AnyObject, Sendable {
-    /// As the reports name it.
+    /// The name in the reports.
     var name: String { get }
-    /// What it sends, in lower case; for counting commands.
+    /// The lower-case names of the commands that it sends, which are used to count them.
     var verbs: Set<String> { get }
-    /// Whether it may be run for some milliseconds at a time.
+    /// Whether it can be run for only a few milliseconds at a time.
     var takesShortTurns: Bool { get }
-    /// Takes and releases locks for so long.
+    /// Acquires and releases locks for the given time.
     func run(seconds: Double) async throws -> Sample
     func close()
 }

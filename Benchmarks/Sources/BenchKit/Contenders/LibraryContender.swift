@@ -3,7 +3,7 @@ import Histogram
 import RedisLocks
 import Synchronization
 
-/// The library, as a program uses it: `withLock` around an empty body, by so many tasks that share one client.
+/// Measures the library as a program uses it: tasks that share one client call `withLock` with an empty body.
 final class LibraryContender: Contender {
     let name: String
     let verbs: Set<String>
@@ -25,7 +25,7 @@ final class LibraryContender: Contender {
     }
 
     func run(seconds: Double) async throws -> Sample {
-        // To make a histogram, and to add one to another, takes longer than some pairs: both stay out of what is measured.
+        // Creating and merging histograms takes longer than several pairs, so both happen outside the measured time.
         let sheets = (0..<workers).map { _ in Sheet() }
         let before = raw_process_cpu_us()
         let start = raw_now_ns()
@@ -44,7 +44,7 @@ final class LibraryContender: Contender {
         return result
     }
 
-    /// A worker's figures. Whoever takes them has them alone, so that nothing is copied when they change.
+    /// Holds a worker's sample. `take` moves the sample out, so that changing it causes no copy.
     private final class Sheet: Sendable {
         private let sample = Mutex<Sample?>(Sample())
 
@@ -63,7 +63,7 @@ final class LibraryContender: Contender {
             } catch {
                 sample.errors += 1
                 sample.firstError = sample.firstError ?? "\(error)"
-                // Something is wrong; the run fails, but not by filling memory with errors.
+                // The run fails anyway, so stop before errors fill the memory.
                 if sample.errors >= 100 { break }
             }
             turn += 1

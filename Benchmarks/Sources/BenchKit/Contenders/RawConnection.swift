@@ -1,11 +1,11 @@
 import CRawRedis
 
-/// A blocking connection over hiredis, for the baselines and for looking at the server. One thread at a time.
-final class RawConnection: @unchecked Sendable {  // Guard: whoever owns it uses it from one thread at a time.
+/// A blocking hiredis connection, for the baselines and for reading the server's state.
+final class RawConnection: @unchecked Sendable {  // Guard: its owner uses it from one thread at a time.
     let handle: OpaquePointer
     let endpoint: Endpoint
 
-    /// For how long an answer is waited for: longer than a server stands still that will go on.
+    /// How long to wait for a reply. This outlasts a temporary stall of the server.
     static let patience = Duration.seconds(30)
 
     init(_ endpoint: Endpoint, patience: Duration = patience) throws {
@@ -32,7 +32,7 @@ final class RawConnection: @unchecked Sendable {  // Guard: whoever owns it uses
         raw_close(handle)
     }
 
-    /// The reply as text; the elements of an array are lines.
+    /// Returns the reply as text, with one line for each element of an array.
     @discardableResult
     func query(_ arguments: [String]) throws -> String {
         var isError: CInt = 0
@@ -51,13 +51,13 @@ final class RawConnection: @unchecked Sendable {  // Guard: whoever owns it uses
         return reply
     }
 
-    /// Makes the loops' next tokens greater than all that the server has accepted: some are ahead of the time.
+    /// Makes the C loops' next tokens greater than any that the server has accepted. Those may be ahead of the clock.
     func passTokens() throws {
         let greatest = try query(["ZREVRANGE", "{redis-locks:lanes}:fence", "0", "0", "WITHSCORES"])
         if let token = greatest.split(separator: "\n").last.flatMap({ Int64($0) }) { raw_pass_token(token) }
     }
 
-    /// One more line that the server sends by itself; `nil` when none comes in time.
+    /// Returns the next line that the server pushes, or `nil` if none arrives in time.
     func nextLine(milliseconds: Int) -> String? {
         guard let text = raw_next_line(handle, CInt(milliseconds)) else { return nil }
         defer { raw_free(text) }

@@ -1,9 +1,9 @@
 import CRawRedis
 import Histogram
 
-/// A baseline: a loop in C over hiredis, with nothing of the library in it.
+/// A baseline: a C loop over hiredis, which uses no code of the library.
 ///
-/// It waits for what the library waits for: a majority of the nodes, for the acquire and for the release.
+/// Like the library, it waits for a majority of the nodes after each acquire and each release.
 final class RawContender: Contender {
     let name: String
     var verbs: Set<String> { nodes.verbs }
@@ -11,10 +11,10 @@ final class RawContender: Contender {
     private let settings: Settings
 
     struct Settings: Sendable {
-        /// Locks in one batch.
+        /// The number of locks in one batch.
         var depth = 1
         var prefix: String
-        /// Names in turn.
+        /// The number of names that the loop cycles through.
         var names: Int
         var half = Half.both
         var maximumPairs = 0
@@ -62,7 +62,7 @@ final class RawContender: Contender {
         return sample
     }
 
-    /// Of the loop's classes, with so many pairs in each batch.
+    /// Converts the C loop's counts per time class to a histogram. Each batch has `depth` pairs.
     static func latencies(_ times: some Sequence<UInt64>, depth: Int) -> Histogram<UInt64> {
         var latencies = Sample.emptyHistogram
         for (index, batches) in times.enumerated() where batches > 0 {
@@ -85,7 +85,7 @@ final class RawContender: Contender {
                         plan.depth = CInt(settings.depth)
                         plan.name_prefix = prefix
                         plan.names = Int64(settings.names)
-                        // With halves, what the one takes the other must release.
+                        // A loop that only releases must use the same owner values as the one that acquired.
                         plan.seed = settings.half == .both ? UInt64.random(in: 1 ... .max) : 1
                         plan.owners_by_name = settings.half == .both ? 0 : 1
                         plan.duration_ns = UInt64(seconds * 1e9)

@@ -1,4 +1,4 @@
-/// The servers of a baseline, and what each of them is sent.
+/// The servers of a baseline, and the commands for each of them.
 struct RawNodes {
     let connections: [RawConnection]
     let acquires: RawTemplates
@@ -16,7 +16,7 @@ struct RawNodes {
 
     var handles: [OpaquePointer?] { connections.map(\.handle) }
 
-    /// Before each run: others have proposed tokens in the meantime.
+    /// Call this before each run, because other contenders have proposed tokens in the meantime.
     func passTokens() throws {
         if hasTokens { for connection in connections { try connection.passTokens() } }
     }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Clients that want one name, in up to eight processes, half of which are further from the servers.
+/// Clients in up to eight processes that compete for one name. Half of the processes are further from the servers.
 ///
 /// Each run has new processes, because a relay cannot keep the connections of several such contests open.
 final class ClientContest: ContestContender {
@@ -28,7 +28,7 @@ final class ClientContest: ContestContender {
 
     var histories: [HoldHistory] { past.withLock { $0 } }
 
-    /// A large crowd needs longer runs, or each client would have too few grants to compare their shares.
+    /// Many clients need longer runs, or each would get too few grants to compare their shares.
     func length(ofRun seconds: Double) -> Double {
         guard contest.hold > .zero else { return seconds }
         return seconds * max(Double(servers.count * contest.workers) / 32, 1)

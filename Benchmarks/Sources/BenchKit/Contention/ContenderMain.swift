@@ -1,9 +1,9 @@
 import CRawRedis
 import RedisLocks
 
-/// The other side of a ``ContenderProcess``.
+/// The entry point of the child process that a ``ContenderProcess`` starts.
 public enum ContenderMain {
-    /// Plays the role that the command line asks for, to this process's end. Returns if it asks for none.
+    /// Runs the role that the command line names, and then ends the process. Returns only if it names no role.
     public static func play() async {
         await PartyProcess.playIfAsked()
         await Harness.serve { role in

@@ -1,17 +1,17 @@
 import Foundation
 import Synchronization
 
-/// This program once more, as one of several processes: it is told what to do line by line, and answers so.
+/// A child process that runs this program in a role. It reads commands and writes replies line by line.
 ///
-/// It ends as soon as its input does, and so with this process, however that ends.
+/// It exits when its input closes, so it never outlives this process.
 final class ContenderProcess: Sendable {
     private let process: Process
     private let input: FileHandle
     private let output: FileHandle
-    /// Read and not asked for yet.
+    /// Output that was read but not yet returned.
     private let unread = Mutex(Data())
 
-    /// Starts it, and waits until it is ready.
+    /// Starts the process, and waits until it is ready.
     init(_ role: ContenderRole, program: String = ownProgram) throws {
         process = Process()
         let (input, output) = (Pipe(), Pipe())
@@ -29,12 +29,12 @@ final class ContenderProcess: Sendable {
         Bundle.main.executablePath ?? CommandLine.arguments[0]
     }
 
-    /// Says a line. Blocks no longer than a pipe does.
+    /// Sends a line. Blocks only if the pipe is full.
     func say(_ line: String) throws {
         try input.write(contentsOf: Data((line + "\n").utf8))
     }
 
-    /// Says a line, if there is one, and waits for the answer; it blocks.
+    /// Sends a line, if one is given, and blocks until the reply arrives.
     @discardableResult
     func ask(_ line: String?) throws -> String {
         if let line { try say(line) }
@@ -55,13 +55,13 @@ final class ContenderProcess: Sendable {
         }
     }
 
-    /// Ends it without a moment to give anything back, and waits for that.
+    /// Kills the process, so that it cannot release its locks, and waits for its exit.
     func kill() {
         if process.isRunning { Foundation.kill(process.processIdentifier, SIGKILL) }
         process.waitUntilExit()
     }
 
-    /// Lets it end, and waits for that.
+    /// Closes the process's input, and waits for its exit.
     func end() {
         try? input.close()
         process.waitUntilExit()

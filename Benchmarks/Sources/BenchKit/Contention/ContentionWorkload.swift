@@ -1,4 +1,5 @@
-/// Processes with one task each that all want one name, and hold it for 2 ms: all equally far from Redis, or half of them further.
+/// Processes with one task each compete for one name, and hold it for 2 ms. Either all are equally far from Redis, or
+/// half of them are further away.
 struct ContentionWorkload {
     static let name = "contention"
     static let workload = Workload(
@@ -9,12 +10,12 @@ struct ContentionWorkload {
 
     static let hold = Duration.milliseconds(2)
     static let further = Duration.milliseconds(1)
-    /// With `--against`, so many processes also run as a mixed fleet.
+    /// With `--against`, the run with this number of processes is repeated as a mixed fleet.
     private static let mixedCount: Int = 8
 
     let context: Context
 
-    /// No wait is much longer than a round, so these rounds are longer than others.
+    /// A round's length limits the waits that can be measured, so these rounds are longer than others.
     private var seconds: Double { context.options.seconds * (context.options.isQuick ? 1 : 4) }
 
     private func run() async throws -> Outcome {
@@ -33,7 +34,7 @@ struct ContentionWorkload {
         return outcome
     }
 
-    /// - Parameter far: as the second half of the processes reaches the server.
+    /// - Parameter far: the server as the second half of the processes reaches it.
     private func measure(_ count: Int, near: Servers, far: Servers?, verbs: Set<String>) async throws -> [ResultRow] {
         let situation = "\(count) processes" + (far == nil ? "" : ", half of them 1 ms further")
         var distance: RoundTrip?
@@ -58,7 +59,7 @@ struct ContentionWorkload {
         }.compared(samples, in: context) + mixed.flatMap { rows(ofMixed: $0, hasFar: far != nil) }
     }
 
-    /// What the processes of each build got while every second process ran the other one.
+    /// Returns the hold rate of each build's processes in a fleet in which the two builds alternate.
     private func rows(ofMixed contest: ProcessContest, hasFar: Bool) -> [ResultRow] {
         let count = Self.mixedCount
         let nearCount = hasFar ? count / 2 : count
@@ -80,8 +81,8 @@ struct ContentionWorkload {
     static func add(_ histories: ArraySlice<HoldHistory>, far: RoundTrip?, to row: inout ResultRow) {
         let (count, hold) = (row.workers, hold / .seconds(1))
         row.add(histories, processes: count)
-        // The ideal: holds that follow each other with nothing in between. Holds alone would flatter a task that takes the
-        // name again and again, and serves nobody who waits.
+        // In the ideal case, holds follow each other without a gap. Counting holds alone would reward a task that keeps
+        // reacquiring the name while others wait.
         row.set("share_of_ideal", to: Spread(histories.map { $0.changesPerSecond.worker * hold }))
         row.set("holds_to_ideal", to: Spread(histories.map { Double($0.count) / $0.seconds * hold }))
         guard let far else { return }

@@ -2,13 +2,13 @@ import CRawRedis
 import RedisLocks
 import Synchronization
 
-/// A contest with what came of each round of it.
+/// A contest that keeps the history of each round.
 protocol ContestContender: Contender {
-    /// One for each run, the warm-up first.
+    /// One history for each run, starting with the warm-up.
     var histories: [HoldHistory] { get }
 }
 
-/// Tasks of this process, by one client.
+/// A contest among tasks of this process that share one client.
 final class LocalContest: ContestContender {
     let name: String
     let verbs: Set<String>
@@ -35,7 +35,7 @@ final class LocalContest: ContestContender {
     }
 }
 
-/// Tasks of several processes.
+/// A contest among tasks of several processes.
 final class ProcessContest: ContestContender {
     let name: String
     let verbs: Set<String>
@@ -45,8 +45,8 @@ final class ProcessContest: ContestContender {
 
     /// - Parameters:
     ///   - contest: what each process does.
-    ///   - servers: for each process, as it reaches them.
-    ///   - programs: the processes run these in turns.
+    ///   - servers: the servers as each process reaches them.
+    ///   - programs: assigned to the processes round-robin.
     init(_ name: String, _ contest: Contest, on servers: [Servers], programs: [String], verbs: Set<String>) async throws
     {
         self.name = name
@@ -74,7 +74,7 @@ extension Context {
     ) async throws -> [ProcessContest] {
         var contests: [ProcessContest] = []
         for (index, build) in options.builds.enumerated() {
-            // Under one name, each would hear of the other's holds between its own turns.
+            // With a shared name, each build would be notified of the other's holds between its own turns.
             var own = contest
             own.name += ":\(index)"
             contests.append(
@@ -87,7 +87,7 @@ extension Context {
 }
 
 extension OpenedLibrary {
-    /// Both halves of a pair, and what a waiter's look costs.
+    /// The commands of an acquire and a release, and the command with which a waiter registers.
     var contestVerbs: Set<String> { verbs.union([ServerDelta.registration]) }
 }
 

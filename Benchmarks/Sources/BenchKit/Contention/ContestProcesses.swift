@@ -1,13 +1,13 @@
 /// Processes that run the same contest at the same time, each with workers of its own.
 struct ContestProcesses: Sendable {
     private let children: [ContenderProcess]
-    /// Where they write what they had.
+    /// The folder to which the processes write their holds.
     private let files: OwnFolder
 
     /// - Parameters:
     ///   - contest: what each process does.
-    ///   - servers: for each process, as it reaches them.
-    ///   - programs: the processes run these in turns.
+    ///   - servers: the servers as each process reaches them.
+    ///   - programs: assigned to the processes round-robin.
     init(_ contest: Contest, on servers: [Servers], programs: [String]) async throws {
         files = try OwnFolder("contest")
         children = try await onThread {
@@ -23,7 +23,7 @@ struct ContestProcesses: Sendable {
 
     var count: Int { children.count }
 
-    /// The holds of all of them, unordered, and their processor time.
+    /// Returns the holds of all processes, unordered, and their total processor time.
     func run(seconds: Double) async throws -> (holds: [Hold], microseconds: Double) {
         try await onThread {
             let paths = children.indices.map { "\(files.path)/\($0)" }

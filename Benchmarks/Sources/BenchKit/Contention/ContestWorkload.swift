@@ -1,12 +1,13 @@
 import RedisLocks
 
-/// Many want one name, and release it at once: in one process, where a lease is passed on without a round trip, and in several.
+/// Many tasks compete for one name and release it at once. They run in one process, where hand-off needs no round trip,
+/// or in several.
 struct ContestWorkload: Sendable {
     var name: String
     var title: String
-    /// 1: tasks of this process, also without hand-off.
+    /// With 1, the tasks run in this process, and are also measured without hand-off.
     var processes: Int
-    /// Of each process.
+    /// The number of tasks in each process.
     var tasks: Int
 
     static let all = [
@@ -59,7 +60,7 @@ struct ContestWorkload: Sendable {
         let samples = try await Rounds(context, on: servers).run(all) { context.progress.step(name, $0) }
         let serial = samples[contests.count].map(\.perSecond)
         return zip(all, samples).map { contender, samples in
-            // A lease that is passed on is no pair, so changes of owner are compared with the raw loop, and pairs are not.
+            // A hand-off is not a pair, so compare the changes of owner with the raw loop instead of the holds.
             var row = ResultRow.of(
                 contender, in: name, nodes: servers.endpoints.count,
                 workers: contender === raw ? 1 : processes * tasks, samples: samples, raw: nil, plain: nil)
@@ -72,10 +73,10 @@ struct ContestWorkload: Sendable {
 }
 
 extension ResultRow {
-    /// Notes who had the name in these rounds.
+    /// Adds the figures about changes of owner and waits in these rounds.
     mutating func add(_ histories: ArraySlice<HoldHistory>, processes: Int) {
         set("owner_changes_per_s", to: Spread(histories.map(\.changesPerSecond.worker)))
-        // Of all rounds: the median would leave out the one in which somebody starved.
+        // Take the maximum of all rounds, because the median would hide a round in which a task starved.
         extra["longest_wait_ms"] = histories.map(\.longestWaitMilliseconds).max()
         guard processes > 1 else { return }
         set("process_changes_per_s", to: Spread(histories.map(\.changesPerSecond.process)))

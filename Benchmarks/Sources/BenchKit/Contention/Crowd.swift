@@ -3,7 +3,7 @@ import Foundation
 import RedisLocks
 import Synchronization
 
-/// Many tasks of this process that wait for names which another one holds.
+/// Many tasks of this process that wait for names that another process holds.
 struct Crowd: Sendable {
     private let locks: RedisLocks
     private let names: [String]
@@ -20,9 +20,9 @@ struct Crowd: Sendable {
         }
     }
 
-    /// Answers until there is nothing more to hear.
+    /// Answers the harness's commands until the input closes.
     func serve() async throws {
-        // A few come and go first: what is made once is there when memory is looked at.
+        // Warm up with a few waiters, so that one-time allocations are part of the memory baseline.
         let first = wait(count: min(tasks, 100))
         first.cancel()
         _ = await first.value
@@ -58,7 +58,7 @@ struct Crowd: Sendable {
         }
     }
 
-    /// What all waiting tasks share, so that their closures take little: only the library's part is to be measured.
+    /// The state that all waiting tasks share. It keeps their closures small, so that only the library's memory counts.
     private final class Party: Sendable {
         let locks: RedisLocks
         let names: [String]
@@ -67,7 +67,7 @@ struct Crowd: Sendable {
         init(_ locks: RedisLocks, _ names: [String]) { (self.locks, self.names) = (locks, names) }
     }
 
-    /// Its value is how many of them were cancelled while they waited.
+    /// The task's value is the number of waiters that were cancelled while they waited.
     private func wait(count: Int) -> Task<Int, Never> {
         Task {
             let party = Party(locks, names)
@@ -97,7 +97,7 @@ struct Crowd: Sendable {
         }
     }
 
-    /// Memory that this process has in use, without the pages of files, such as its code; 0 where the system does not tell.
+    /// The resident memory of this process, without file-backed pages such as its code. It is 0 except on Linux.
     private static var residentBytes: Int {
         #if os(Linux)
             guard let text = try? String(contentsOfFile: "/proc/self/statm", encoding: .utf8) else { return 0 }

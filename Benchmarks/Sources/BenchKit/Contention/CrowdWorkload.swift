@@ -14,8 +14,8 @@ struct CrowdWorkload {
         (tasks, names, seconds) = context.options.isQuick ? (500, 50, 1.0) : (10_000, 1_000, 60.0)
     }
 
-    /// While nothing happens to the names, and while their holders renew them as often as they do by default. One client renews in
-    /// batches, and those who wait wake once for each; many clients do not.
+    /// Measures the waiters while the names are idle, and while their holders renew them at the default interval. One
+    /// holding client renews in batches, so that the waiters wake once per batch. Many holding clients do not.
     func run() async throws -> Outcome {
         guard let servers = context.servers(1, for: Self.name) else { return Outcome() }
         let endpoint = servers.endpoints[0]
@@ -35,10 +35,10 @@ struct CrowdWorkload {
         return outcome
     }
 
-    /// Not renewed while it is measured.
+    /// A TTL so long that no renewal happens during the measurement.
     private static let endless: Duration = .seconds(600)
 
-    /// Lets so many clients share the names and hold them, while `body` runs with what the names begin with.
+    /// Holds the names, spread over `clients` clients, while `body` runs. `body` gets the names' prefix.
     private func withHolders<Figures>(
         _ clients: Int, on endpoint: Endpoint, ttl: Duration, _ body: (String) async throws -> Figures
     ) async throws -> Figures {
@@ -56,7 +56,7 @@ struct CrowdWorkload {
         } catch {
             figures = .failure(error)
         }
-        // That gives the names back.
+        // Shutting down releases the names.
         for holder in holders { await holder.shutdown() }
         withExtendedLifetime(leases) {}
         return try figures.get()
@@ -75,7 +75,7 @@ struct CrowdWorkload {
         if ttl == Self.endless {
             try await Self.settle(names: names, within: .seconds(30)) { try ServerStats(watcher) }
         } else {
-            // sleep: the server does not come to rest; the first renewals are about to begin then
+            // sleep: renewals keep the server from going idle, so wait until the first ones are almost due
             try await Task.sleep(for: ttl * 0.3)
         }
         context.progress.step(Self.name, "\(tasks) tasks wait for \(Int(seconds)) s")
@@ -97,7 +97,7 @@ struct CrowdWorkload {
         return row
     }
 
-    /// What those who wait have sent. The holders' renewals are scripts, too, and the only ones that call `PEXPIRE`.
+    /// Counts the waiters' commands. The holders' renewals are scripts too, but only they call `PEXPIRE`.
     static func commands(in delta: ServerDelta, seconds: Double) -> [String: Double] {
         let renewals = delta.calls["pexpire", default: 0]
         guard renewals > 0 else {
@@ -110,7 +110,8 @@ struct CrowdWorkload {
         ]
     }
 
-    /// What as many tasks take that only sleep, in a process of their own: no waiting task can take less.
+    /// Returns the memory of the same number of sleeping tasks in a separate process: the lower bound for waiting
+    /// tasks.
     private static func memoryOfSleepers(tasks: Int, url: String) throws -> Double {
         let sleepers = try ContenderProcess(
             .crowd(prefix: "\(Context.mark):sleepers:", names: 1, tasks: tasks, url: url))
@@ -119,9 +120,9 @@ struct CrowdWorkload {
         return Double(try sleepers.ask("memory")) ?? 0
     }
 
-    /// Waits until all names are registered, and nobody asks any more.
+    /// Waits until all names are registered, and no more scripts arrive.
     ///
-    /// - Throws: when that takes longer than `limit`: where others use the server, somebody always asks.
+    /// - Throws: if that takes longer than `limit`, as it does on a server that others use.
     static func settle(names: Int, within limit: Duration, _ look: () throws -> ServerStats) async throws {
         let end = ContinuousClock.now + limit
         var last = -1
@@ -133,7 +134,7 @@ struct CrowdWorkload {
                 throw BenchmarkError("The server did not come to rest within \(limit): others use it, too.")
             }
             last = asked
-            // sleep: nothing tells that nobody asks
+            // sleep: no event signals that the requests have stopped
             try await Task.sleep(for: .milliseconds(500))
         }
     }

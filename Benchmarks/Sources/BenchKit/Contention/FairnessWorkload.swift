@@ -1,4 +1,4 @@
-/// The fair lock beside the plain one, for few and for many clients; and what a long queue costs the server.
+/// Compares the fair lock with the plain one for few and many clients, and measures what a long queue costs the server.
 struct FairnessWorkload {
     private struct Situation {
         let clients: Int
@@ -60,7 +60,7 @@ struct FairnessWorkload {
         ]
     }
 
-    /// All take turns in the same rounds, so that many clients can be compared with few.
+    /// All situations take turns in the same rounds, so that many clients can be compared with few.
     private func contests(far: Servers) async throws -> [ResultRow] {
         let seconds = context.options.seconds * (context.options.isQuick ? 1 : 2)
         let distance = try await RoundTrip(to: far)
@@ -124,12 +124,12 @@ struct FairnessWorkload {
 
     private func queues() async throws -> [ResultRow] {
         var queues: [StandingQueue] = []
-        // Together they stay within the 10,000 tasks that a client lets wait.
+        // Together, the queues stay within a client's limit of 10,000 waiting tasks.
         for length in [10, context.options.isQuick ? 100 : 9_900] {
             context.progress.step(Self.name, "\(length) tasks line up")
             queues.append(try await StandingQueue(length, for: "\(context.mark):\(Self.name):\(length)", on: library))
         }
-        // Short, to be over before the tickets are refreshed: the server would count those scripts, too.
+        // The rounds must end before the tickets are refreshed, or the server would count those scripts too.
         let samples = try await run(queues, on: single, seconds: min(context.options.seconds, 0.3))
         return zip(queues, samples).map { queue, samples in
             var row = ResultRow.of(

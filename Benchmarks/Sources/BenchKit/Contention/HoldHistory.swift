@@ -1,9 +1,9 @@
-/// Everything that happened under one name, in order.
+/// All holds of one name, in order.
 struct HoldHistory: Sendable {
     private let holds: [Hold]
     private let workersPerProcess: Int
 
-    /// - Throws: when two held the name at once, or a token did not grow: then nothing that was measured counts.
+    /// - Throws: if two holds overlap or a token does not increase, which invalidates the measurement.
     init(_ holds: [Hold], workersPerProcess: Int) throws {
         self.holds = holds.sorted { $0.began < $1.began }
         self.workersPerProcess = max(workersPerProcess, 1)
@@ -19,27 +19,27 @@ struct HoldHistory: Sendable {
 
     var count: Int { holds.count }
 
-    /// From the first grant to the last release.
+    /// The time from the first grant to the last release.
     var seconds: Double {
         guard let first = holds.first, let last = holds.last else { return 0 }
         return Double(last.ended - first.began) / 1e9
     }
 
-    /// From a request to its grant.
+    /// The longest time from a request to its grant.
     var longestWaitMilliseconds: Double { Double(holds.map { $0.began - $0.asked }.max() ?? 0) / 1e6 }
 
-    /// The same in rounds of a queue: in one, each of so many workers would have the name once, at the mean pace.
+    /// The longest wait in queue rounds. In one round, each of `workers` holds the name once, at the mean rate.
     func longestWait(inRoundsOf workers: Int) -> Double {
         longestWaitMilliseconds / 1000 * Double(count) / max(seconds * Double(workers), 1e-9)
     }
 
-    /// The most grants to others between a request and its own. Unlike a time, it does not grow when the machine stands still.
+    /// The most grants to others during one wait. Unlike a time, this figure does not grow when the machine stalls.
     var mostHoldsInAWait: Int {
         holds.enumerated().map { index, own in holds[..<index].reversed().prefix { $0.began >= own.asked }.count }.max()
             ?? 0
     }
 
-    /// How often the owner changed from one hold to the next: the task, and the process.
+    /// How often per second the lock passed to another task, and to another process.
     var changesPerSecond: (worker: Double, process: Double) {
         var changes = (worker: 0, process: 0)
         for (earlier, later) in zip(holds, holds.dropFirst()) {
@@ -50,14 +50,14 @@ struct HoldHistory: Sendable {
         return (Double(changes.worker) / seconds, Double(changes.process) / seconds)
     }
 
-    /// How often each of so many workers had it.
+    /// Returns the number of holds of each worker.
     func counts(workers: Int) -> [Int] {
         var counts = [Int](repeating: 0, count: workers)
         for hold in holds where counts.indices.contains(Int(hold.worker)) { counts[Int(hold.worker)] += 1 }
         return counts
     }
 
-    /// The poorest process' part of all holds, by what an equal part would be: 1 is fair.
+    /// The holds of the process with the fewest, divided by the mean per process. 1 is fair.
     func leastShare(processes: Int) -> Double {
         var counts = [Int](repeating: 0, count: processes)
         for hold in holds where counts.indices.contains(process(of: hold)) { counts[process(of: hold)] += 1 }

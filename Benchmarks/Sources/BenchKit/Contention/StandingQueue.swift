@@ -2,7 +2,7 @@ import RedisLocks
 
 /// A fair lock whose queue keeps its length: for each holder that leaves, a task joins at the end.
 ///
-/// Those that still wait end when the client shuts down.
+/// The remaining waiters end when the client shuts down.
 actor StandingQueue: Contender {
     nonisolated let name: String
     nonisolated let verbs: Set<String>
@@ -12,7 +12,7 @@ actor StandingQueue: Contender {
     private var holder: Lease
     private var waiters: ArraySlice<Task<Lease, any Error>> = []
 
-    /// The longest, so that tickets are seldom refreshed.
+    /// The longest TTL, so that tickets are seldom refreshed.
     private static let ttl = RedisLocks.Configuration.benchmark.maximumTTL
 
     init(_ length: Int, for key: String, on library: OpenedLibrary) async throws {
@@ -38,7 +38,7 @@ actor StandingQueue: Contender {
         return sample
     }
 
-    /// Returns when the server has put one more task behind all others.
+    /// Adds a waiter, and returns when the server has put it at the end of the queue.
     private func join() async throws {
         let (positions, told) = AsyncStream.makeStream(of: Int.self)
         let waiter = Task<Lease, any Error> { [locks, key] in

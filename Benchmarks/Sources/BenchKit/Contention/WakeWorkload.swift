@@ -1,7 +1,7 @@
 import CRawRedis
 import RedisLocks
 
-/// From a release in one process to the start of the body in another that waits.
+/// Measures the time from a release in one process to the start of the body in a waiting process.
 struct WakeWorkload {
     static let name = "wake-up"
 
@@ -52,7 +52,7 @@ struct WakeWorkload {
             try await Self.register(waiter, for: name, watcher)
             try await onThread { holder.kill() }
             let (asked, left) = (raw_now_ns(), UInt64(try watcher.query(["PTTL", name])))
-            // On a machine that stands still, the lease may have ended before its holder.
+            // If the machine stalls, the lease may have expired before its holder was killed.
             let isLeftBehind = try watcher.query(["EVAL", Self.isOwners, "1", name, owner]) == "1"
             let granted = try await onThread { UInt64(try waiter.ask(nil)) ?? 0 }
             guard isLeftBehind, let left else { continue }
@@ -67,9 +67,9 @@ struct WakeWorkload {
 
     private static let isOwners = "return redis.call('GET', KEYS[1]) == ARGV[1] and 1 or 0"
 
-    /// Lets it wait for the name, and returns when the server would tell it of a change.
+    /// Makes `waiter` wait for the name, and returns when the server tracks the name for it.
     private static func register(_ waiter: ContenderProcess, for name: String, _ watcher: RawConnection) async throws {
-        // What a granted request has read stays registered: only one more than now is the waiter's.
+        // Keys that earlier requests read stay tracked, so wait for the count to rise above its current value.
         let before = try tracked(watcher)
         try waiter.say("wait \(name)")
         let patience = raw_now_ns() + 30_000_000_000
@@ -80,15 +80,15 @@ struct WakeWorkload {
         } while try tracked(watcher) <= before
     }
 
-    /// Nanoseconds until it had the lock. All clocks are the machine's.
+    /// Returns the nanoseconds from the release to the waiter's grant, on the machine's shared clock.
     private func once(
         _ name: String, _ library: OpenedLibrary, _ watcher: RawConnection, _ waiter: ContenderProcess
     ) async throws -> UInt64 {
         let lease = try await library.locks.acquire(name, ttl: .seconds(60))
         try await Self.register(waiter, for: name, watcher)
-        // Before the release: to start a thread takes a core for half as long as what is measured.
+        // Start the thread before the release, because starting it takes half as long as the measured interval.
         async let said = onThread { try waiter.ask(nil) }
-        // Everybody sleeps.
+        // Let all threads go idle.
         try await Task.sleep(for: .milliseconds(5))
         let released = raw_now_ns()
         try await lease.release()

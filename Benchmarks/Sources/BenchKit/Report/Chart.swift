@@ -1,12 +1,12 @@
 import Foundation
 
-/// A picture that `scripts/bench-charts` has drawn from a report's lines of JSON.
+/// A chart that `scripts/bench-charts` has drawn from a report's JSON lines.
 struct Chart {
-    /// Of its file.
+    /// The name of the chart's file.
     var name: String
     var svg: Data
 
-    /// Found from the sources: the harness is run from where it was built.
+    /// The path is derived from this source file's, because the harness runs in the checkout in which it was built.
     private static let script = (1...5).reduce(URL(fileURLWithPath: #filePath)) { url, _ in
         url.deletingLastPathComponent()
     }.appendingPathComponent("scripts/bench-charts").path

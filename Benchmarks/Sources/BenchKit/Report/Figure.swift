@@ -1,4 +1,4 @@
-/// The names of figures that only some workloads have, for people.
+/// Readable titles for the figures that only some workloads have.
 enum Figure {
     static func title(_ name: String) -> String {
         titles[name] ?? name.replacing("_", with: " ")
@@ -21,7 +21,7 @@ enum Figure {
         "ratio_to_best_peer": "to the fastest other library", "failed_percent": "failed %", "peak_mib": "peak MiB",
     ]
 
-    /// What there is none of, of those that make a run fail, is said in one word.
+    /// Lists the row's extra figures. If all fault counts are zero, it replaces them with "no fault".
     static func text(of row: ResultRow, without columns: [String]) -> String {
         let extra = row.extra.filter { !columns.contains($0.key) }
         let isClean = faults.allSatisfy { extra[$0] == 0 }
@@ -35,7 +35,7 @@ enum Figure {
 
     private static let faults = ["oversell", "lost", "duplicate", "deadlock"]
 
-    /// What tells a run behind a relay from the others: `, 0.30 ms added`.
+    /// The suffix that marks a run behind a relay, such as `, 0.30 ms added`.
     static func suffix(for delay: Duration) -> String {
         delay > .zero ? ", \((delay / .milliseconds(1)).short) ms added" : ""
     }
@@ -47,6 +47,6 @@ enum Figure {
 }
 
 extension Double {
-    /// As ``short``, and without a point where there is nothing behind it.
+    /// Like ``short``, but without decimal places for a whole number.
     var plain: String { self == rounded() && abs(self) < 1000 ? formatted(0) : short }
 }

@@ -1,7 +1,7 @@
 import Foundation
 
 extension Report {
-    /// One page with everything in it: no script, no font, no image from anywhere else.
+    /// Returns a self-contained page, which loads no external script, font or image.
     func html(charts: [Chart]) -> String {
         let failure = problems.isEmpty ? [] : ["This run has failed: \(problems.joined(separator: "; "))"]
         let tables = sections.map { title, results in

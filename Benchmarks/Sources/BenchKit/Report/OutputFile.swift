@@ -1,15 +1,15 @@
 import Foundation
 
-/// Where a report goes.
+/// The destination of a report.
 ///
-/// An ordinary file is replaced as a whole, so that nobody finds half a report. Anything else stays what it is, and is written
-/// into: a device, a pipe, or a link to a file that stands elsewhere.
+/// A regular file is replaced atomically, so that nobody reads half a report. A device, a pipe or a symbolic link is
+/// written to in place.
 struct OutputFile {
     let path: String
-    /// What this process writes to besides.
+    /// The descriptors that this process already writes to.
     var streams = [STDOUT_FILENO, STDERR_FILENO]
 
-    /// Why it cannot be written, without touching it: `nil` when it can.
+    /// The reason why the file cannot be written, or `nil` if it can. The check does not modify the file.
     var obstacle: String? {
         let (files, folder) = (FileManager.default, URL(fileURLWithPath: path).deletingLastPathComponent().path)
         var isFolder: ObjCBool = false
@@ -27,7 +27,7 @@ struct OutputFile {
 
     func write(_ text: String) throws {
         if let descriptor = ownDescriptor {
-            // Behind what was printed.
+            // Flush first, so that the report follows what was already printed.
             fflush(nil)
             return try FileHandle(fileDescriptor: descriptor).write(contentsOf: Data(text.utf8))
         }
@@ -37,7 +37,7 @@ struct OutputFile {
         try FileHandle(fileDescriptor: descriptor, closeOnDealloc: true).write(contentsOf: Data(text.utf8))
     }
 
-    /// Where this process writes to that file already: behind `/dev/stdout` there may be one with earlier reports.
+    /// The stream that already writes to this file, if any. `/dev/stdout` may lead to a file with earlier reports.
     private var ownDescriptor: CInt? {
         var file = stat()
         guard stat(path, &file) == 0 else { return nil }
@@ -47,7 +47,7 @@ struct OutputFile {
         }
     }
 
-    /// Whether a new file takes its place. Links are not followed here.
+    /// Whether the file is replaced instead of written in place. This does not follow links.
     private var isReplaced: Bool {
         let type = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
         return type == nil || type == .typeRegular

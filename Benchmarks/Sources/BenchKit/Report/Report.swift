@@ -1,18 +1,18 @@
-/// What a run found, before anybody draws it.
+/// The results of a run, independent of their presentation.
 struct Report: Sendable {
     var rows: [ResultRow] = []
     var machine: String
     var serverVersion: String
     var isQuick: Bool
-    /// What makes the same run again.
+    /// The command line that repeats the run.
     var command = ""
     var commit = ""
-    /// Workloads that could not be run to their end, and why.
+    /// The workloads that did not finish, each with its error.
     var failures: [String] = []
 
     static let quickWarning = "A quick run: it shows that everything works, not how fast it is."
 
-    /// Adds what a workload found.
+    /// Adds the results of a workload.
     mutating func add(_ outcome: Outcome, of workload: Workload, at roundTrip: RoundTrip? = nil) {
         for var row in outcome.rows {
             (row.workload, row.roundTrip) = (workload.name, roundTrip)
@@ -22,10 +22,10 @@ struct Report: Sendable {
         }
     }
 
-    /// Why this run has failed: nothing, when it has not.
+    /// The reasons why this run has failed. Empty if it succeeded.
     var problems: [String] {
         (rows.isEmpty && failures.isEmpty ? ["Nothing was measured."] : []) + failures
-            // What another library gets wrong stands in the table, and is no fault of ours.
+            // Errors of another library appear in the table, but do not fail the run.
             + rows.filter { $0.errors > 0 && !$0.isPeer }.map {
                 "\($0.workload), \($0.label): \($0.errors) error(s): \($0.firstError ?? "unknown")"
             }
@@ -36,7 +36,7 @@ struct Report: Sendable {
         try rows.map { try $0.json() + "\n" }.joined()
     }
 
-    /// What stands above the tables: where the figures come from, and what the words in them mean.
+    /// The text above the tables, which says where the figures come from and explains the terms.
     var preface: [String] {
         let explanations = [
             (isQuick, Self.quickWarning), (rows.contains { $0.roundTrip != nil }, Self.roundTrips),
@@ -97,7 +97,7 @@ struct Report: Sendable {
         }
     }
 
-    /// For a terminal.
+    /// The report for a terminal.
     var text: String {
         let tables = sections.map {
             ([$0.title, $0.results.tables.map(\.text).joined(separator: "\n\n")] + $0.results.notes).joined(

@@ -1,18 +1,18 @@
 import Foundation
 
-/// One contender in one workload: a line of JSON, a line of the table.
+/// The result of one contender in one workload. It becomes one JSON line and one table row.
 struct ResultRow: Sendable, Equatable, Codable {
     /// What is counted.
     enum Unit: String, CaseIterable, Codable {
-        /// A lock that is taken and given back.
+        /// A lock that is acquired and released.
         case pair
         /// A reservation that is held.
         case hold
-        /// A request to hold what is gone.
+        /// A request for stock that is sold out.
         case refusal
     }
 
-    /// Where a row stands in a line chart.
+    /// A row's position in a line chart.
     struct Point: Sendable, Equatable, Codable {
         var curve: String
         /// What `x` counts.
@@ -20,7 +20,7 @@ struct ResultRow: Sendable, Equatable, Codable {
         var x: Double
     }
 
-    /// Where a row stands in its workload's summary.
+    /// A row's position in its workload's summary table.
     struct Cell: Sendable, Equatable, Codable {
         var line: String
         var column: String
@@ -31,7 +31,7 @@ struct ResultRow: Sendable, Equatable, Codable {
     var nodes: Int
     var workers: Int
     var isPinned = false
-    /// Whether it comes from a run that was too short to be believed.
+    /// Whether the row comes from a quick run, which is too short for reliable figures.
     var isQuick = false
     var unit = Unit.pair
     var roundTrip: RoundTrip?
@@ -40,35 +40,36 @@ struct ResultRow: Sendable, Equatable, Codable {
     var p50: Double?
     var p99: Double?
     var p999: Double?
-    /// Rounds compared one by one.
+    /// The ratio is computed for each round separately.
     var ratioToRaw: Spread?
     var ratioToPlain: Spread?
     var commandsPerOp: Double?
     var readsPerOp: Double?
     var clientMicrosecondsPerOp: Double?
-    /// Of all nodes, in the commands themselves.
+    /// The time inside the commands, summed over all nodes.
     var serverMicrosecondsPerOp: Double?
-    /// Of all nodes' processes: also to read, to parse, to write and to wake up, which takes longer unless many come at once.
+    /// The processor time of all nodes. It includes reading, parsing, writing and waking up, which take longer than the
+    /// commands unless many arrive at once.
     var serverProcessorMicrosecondsPerOp: Double?
-    /// Of one node.
+    /// The times on one node.
     var halves: HalfTimes?
-    /// For each request.
+    /// The database's time per request.
     var database: DatabaseTime?
     var fairness: Double?
     var errors = 0
     var firstError: String?
     var point: Point?
     var cell: Cell?
-    /// What only this workload has, such as the processor share of renewals.
+    /// Figures that only this workload has, such as the processor share of renewals.
     var extra: [String: Double] = [:]
-    /// Of those figures of ``extra`` that are the median of the rounds.
+    /// The spreads of those figures in ``extra`` that are a median of the rounds.
     private(set) var spreads: [String: Spread] = [:]
     var serverVersion = ""
     var machine = ""
     var command = ""
     var commit = ""
 
-    /// Notes a figure that only this workload has, and that each round has given.
+    /// Sets a workload-specific figure to the median of the rounds, and keeps its spread.
     mutating func set(_ name: String, to spread: Spread?) {
         (extra[name], spreads[name]) = (spread?.median, spread)
     }
@@ -78,7 +79,7 @@ extension ResultRow {
     /// Whether it is about reservations.
     var isReservation: Bool { unit != .pair }
 
-    /// What tells it from the other rows of its workload.
+    /// The text that distinguishes this row from the others of its workload.
     var label: String {
         impl + (nodes > 1 && !impl.contains("node") ? ", \(nodes) nodes" : "")
             + Figure.suffix(for: roundTrip?.added ?? .zero)
@@ -87,7 +88,7 @@ extension ResultRow {
     /// Whether it is about another library.
     var isPeer: Bool { PeerContender.libraries.contains { $0.name == impl } }
 
-    /// The line of JSON: flat, with the names that tools know.
+    /// Returns the row as one flat JSON object, with the field names that tools rely on.
     func json() throws -> String {
         var fields: [String: JSONField] = [
             "workload": .text(workload), "impl": .text(impl), "nodes": .number(Double(nodes)),
@@ -141,7 +142,7 @@ private enum JSONField: Encodable {
         var container = encoder.singleValueContainer()
         switch self {
         case .text(let text): try container.encode(text)
-        // Enough digits for anybody, and no noise behind them.
+        // Four decimal places are enough, and hide floating-point noise.
         case .number(let number): try container.encode((number * 10_000).rounded() / 10_000)
         case .flag(let flag): try container.encode(flag)
         case .null: try container.encodeNil()

@@ -1,4 +1,4 @@
-/// Rows that count the same thing, for people. A column in which no row has anything is left out.
+/// Formats rows with the same unit as a table. Columns that are empty in all rows are omitted.
 struct ResultTable {
     var rows: [ResultRow]
 
@@ -13,7 +13,7 @@ struct ResultTable {
         return table.withoutEmptyColumns
     }
 
-    /// The figures that have no column, a line for each row that has some.
+    /// The figures that have no column, with one line for each row that has any.
     var notes: [String] {
         rows.compactMap { row in
             let text = Figure.text(of: row, without: figures + ["ratio_to_against"])
@@ -21,7 +21,7 @@ struct ResultTable {
         }
     }
 
-    /// Of the figures that only some workloads have, those that are the result itself.
+    /// The workload-specific figures that are important enough to get a column.
     private var figures: [String] {
         guard isSale else {
             return [
@@ -34,7 +34,7 @@ struct ResultTable {
         ]
     }
 
-    /// Its speed and its latencies are those of the few who got a unit, and are left out.
+    /// A flash sale's table omits throughput and latencies, which cover only the few buyers who got a unit.
     var isSale: Bool { rows.contains { $0.extra["buyers"] != nil } }
 
     private var columns: [Column] {
@@ -81,7 +81,8 @@ struct ResultTable {
         ]
     }
 
-    /// Holds per second of those rows that say where they stand in such a table: strategies down, stores across.
+    /// A table of holds per second, with a line per strategy and a column per store. It has only the rows with a
+    /// `cell`.
     var summary: TextTable? {
         let cells = rows.compactMap { row in
             row.cell.map { cell in
@@ -101,7 +102,7 @@ struct ResultTable {
         return table
     }
 
-    /// A dash: measured, but too seldom.
+    /// A dash means that there were too few samples for this percentile.
     private static func percentile(_ figure: Double?, of row: ResultRow) -> String? {
         figure?.short ?? (row.p50 == nil ? nil : "-")
     }
@@ -112,7 +113,7 @@ extension Spread {
 }
 
 extension Array where Element: Hashable {
-    /// Each once, in the order in which they first come.
+    /// The elements without duplicates, in the order of their first occurrence.
     var distinct: [Element] {
         var seen: Set<Element> = []
         return filter { seen.insert($0).inserted }

@@ -1,8 +1,8 @@
-/// Columns of text, the first ones to the left, figures to the right.
+/// A table whose first columns are left-aligned, and whose figures are right-aligned.
 package struct TextTable {
     private var rows: [[String]] = []
 
-    /// All of it, the header first.
+    /// All rows, starting with the header.
     var cells: [[String]] { rows }
     let leftColumns: Int
 
@@ -13,7 +13,7 @@ package struct TextTable {
 
     package mutating func add(_ row: [String]) { rows.append(row) }
 
-    /// Only the columns in which some row has something.
+    /// The table without the figure columns that are empty in all rows.
     var withoutEmptyColumns: TextTable {
         let kept = (rows.first ?? []).indices.filter { column in
             column < leftColumns || rows.dropFirst().contains { !$0[column].isEmpty }

@@ -1,13 +1,13 @@
 import CRawSQLite
 import StoreStatements
 
-/// SQLite without the library: the statements by which the store makes a hold, sent by a loop in C on one connection. It has
-/// a file of its own on the same disk, and nobody to wait for.
+/// The SQLite baseline: a C loop that sends the store's statements for a hold over one connection. It has its own file
+/// on the same disk, and no contention.
 struct BareSQLite: Sendable {
     private let path: String
     private let statements: [String]
 
-    /// More than any workload has.
+    /// No workload has more items.
     private static let items = 1_000
 
     init(in folder: String) async throws {
@@ -15,7 +15,7 @@ struct BareSQLite: Sendable {
         statements = try await StoreStatements.make(at: path, items: Self.items).texts
     }
 
-    /// Holds per second, each in a transaction of its own.
+    /// Returns the holds per second, with one transaction for each hold.
     func run(items: Int, seconds: Double) async throws -> Double {
         try await onThread { try runHere(items: items, seconds: seconds) }
     }

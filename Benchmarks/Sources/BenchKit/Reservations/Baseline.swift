@@ -1,10 +1,10 @@
-/// A hold without the library.
+/// A way to make holds without the library.
 enum Baseline: Hashable, Sendable {
     case pgbench(Pgbench.Script)
     /// The store's statements, sent by a loop in C.
     case sqlite
 
-    /// For people.
+    /// The name in the reports.
     var title: String {
         switch self {
         case .pgbench(let script): "postgresql pgbench \(script.title)"
@@ -13,7 +13,7 @@ enum Baseline: Hashable, Sendable {
     }
 }
 
-/// The baselines' runs of a round: each once, however many strategies stand beside it.
+/// Runs each baseline once per round, however many strategies are compared with it.
 struct BaselineTurns {
     let stage: ReservationStage
     let items: Int
@@ -35,14 +35,14 @@ struct BaselineTurns {
         return speed
     }
 
-    /// About as long as the library has.
+    /// Runs the baseline for about as long as the library runs.
     private func measure(_ baseline: Baseline) async throws -> Double {
         let seconds = stage.context.options.seconds
         switch baseline {
         case .sqlite:
             return try await stage.sqlite.run(items: items, seconds: seconds)
         case .pgbench(let script):
-            // How many that are is known after the first round.
+            // pgbench needs a number of transactions. The rate is a guess until the first round has run.
             let expected = speeds[baseline]?.last ?? 500
             let count = max(5, Int(expected * seconds) / stage.pgbench.connections)
             return try await stage.pgbench.run(script, items: items, count: count)

@@ -100,7 +100,7 @@ struct BestSeatsWorkload {
         }) {
             faults.findings.append("a party sits apart")
         }
-        // No seat comes back, so a block that is free now was free at every refusal.
+        // No seat is released, so a block that is free now was free at every refusal.
         let free = Set(states.compactMap { Int($0.bucket.label) }).subtracting(held)
         if let count = answers.filter({ $0.refusal == "no-seats-together" }).map(\.count).min(),
             free.contains(where: { free.isSuperset(of: $0..<$0 + count) })

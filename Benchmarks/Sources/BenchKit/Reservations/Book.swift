@@ -1,19 +1,19 @@
 import Reservations
 import Synchronization
 
-/// What must not happen. Each of them is 0, or the run has failed.
+/// Counts of violations. The run fails unless all of them are 0.
 struct Faults: Sendable, Equatable {
-    /// Units beyond a bucket's capacity: in the store, or held by two at the same moment as they were told.
+    /// Units beyond a bucket's capacity, either in the store or according to the answers that buyers got.
     var oversold = 0
-    /// What buyers were told is theirs, and is not in the store; and reservations with other lines than those asked for.
+    /// Units that buyers were granted but the store lacks, and reservations whose lines differ from the request.
     var lost = 0
-    /// What is in the store and nobody was told of, and two reservations for one request.
+    /// Units in the store that no buyer was granted, and second reservations for one request.
     var duplicates = 0
-    /// Transactions that the database has broken off so that others could go on.
+    /// Transactions that the database aborted to resolve a deadlock.
     var deadlocks = 0
-    /// Holds that are still there after their time.
+    /// Holds that remain after their expiry.
     var stuck = 0
-    /// What the store's own audit has found.
+    /// The findings of the store's audit.
     var findings: [String] = []
 
     static func += (left: inout Faults, right: Faults) {
@@ -27,7 +27,7 @@ struct Faults: Sendable, Equatable {
 
     var count: Int { oversold + lost + duplicates + deadlocks + stuck + findings.count }
 
-    /// What there is of them; `nil` when there is nothing.
+    /// A description of the faults, or `nil` if there are none.
     var sentence: String? {
         let counts = [
             ("oversold", oversold), ("lost", lost), ("duplicates", duplicates), ("deadlocks", deadlocks),
@@ -38,10 +38,10 @@ struct Faults: Sendable, Equatable {
     }
 }
 
-/// What buyers were told, all together: to be compared with what the store has in the end.
+/// Records the answers that all buyers got, to compare them with the store's final state.
 ///
-/// A unit is noted here for less time than in the store: from the answer to its buyer until the buyer begins to give it
-/// back. So if two buyers have one unit here at the same moment, it was really held twice.
+/// A unit is recorded here for less time than in the store: from the answer until the buyer begins to return it. So if
+/// two buyers have the same unit here at the same time, it really was held twice.
 final class Book: Sendable {
     private struct State {
         var owned: [Bucket: Int] = [:]
@@ -56,7 +56,7 @@ final class Book: Sendable {
         self.capacities = capacities
     }
 
-    /// A buyer was told that this is his: for the lines that he asked for.
+    /// Records that a buyer who asked for `lines` was granted `reservation`.
     func held(_ reservation: Reservation, for lines: [Line]) {
         state.withLock { state in
             if !state.ids.insert(reservation.id).inserted { state.faults.duplicates += 1 }
@@ -69,25 +69,25 @@ final class Book: Sendable {
         }
     }
 
-    /// Told twice: it must be the same one.
+    /// Checks that two answers to one request name the same reservation.
     func compare(_ first: ReservationID, _ second: ReservationID) {
         guard first != second else { return }
         state.withLock { $0.faults.duplicates += 1 }
     }
 
-    /// From now on others may have it.
+    /// Records that other buyers may get the reservation's units from now on.
     func giveUp(_ reservation: Reservation) {
         state.withLock { state in
             for line in reservation.lines { state.owned[line.bucket, default: 0] -= line.quantity }
         }
     }
 
-    /// It was found otherwise than it must be.
+    /// Records that a reservation was not in the expected state.
     func misses(_ reservation: ReservationID) { state.withLock { $0.faults.lost += 1 } }
 
     func isStuck(_ count: Int) { state.withLock { $0.faults.stuck += count } }
 
-    /// With what the store has, while nobody changes it.
+    /// Compares the records with the store's state, which must not change meanwhile.
     func faults(beside states: [BucketState]) -> Faults {
         state.withLock { state in
             var faults = state.faults

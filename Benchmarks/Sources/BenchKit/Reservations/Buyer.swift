@@ -1,20 +1,20 @@
 import Reservations
 import Synchronization
 
-/// A buyer who reserves one thing after the other, and notes the answers.
+/// A buyer that makes one reservation after another, and records the answers.
 struct Buyer: Sendable {
     let number: Int
     let field: Field
-    /// When the buyer was due; `nil` in a closed loop.
+    /// When the buyer was due to arrive, or `nil` in a closed loop.
     var came: ContinuousClock.Instant?
-    /// Shared by all who come in an open loop; a tally for each of thousands would be too much.
+    /// All buyers of an open loop share this, because thousands of separate tallies would cost too much.
     let notes: Notes
     /// The buyer's present holds, oldest first.
     var live: [Reservation] = []
 
-    /// How often a buyer asks again for an outcome that must be known.
+    /// How often a buyer tries a request before giving up.
     static let maximumAttempts = 20
-    /// How long a patient buyer tries again.
+    /// How long a patient buyer keeps retrying.
     static let patience = Duration.seconds(5)
 
     init(number: Int, field: Field, notes: Notes, came: ContinuousClock.Instant? = nil) {
@@ -45,7 +45,7 @@ struct Buyer: Sendable {
                     return .failure(error)
                 }
                 notes.write { $0.repetitions += 1 }
-                // sleep: a buyer comes back when he was told to
+                // sleep: the buyer waits for the retry delay that the service gave
                 try? await Task.sleep(for: min(error.retryAfter ?? .milliseconds(100), .seconds(2)))
             }
         }
@@ -82,7 +82,7 @@ struct Buyer: Sendable {
                 return true
             } catch let error as ReservationError where error.isRetryable && !Task.isCancelled {
                 notes.write { $0.repetitions += 1 }
-                // sleep: a buyer comes back when he was told to
+                // sleep: the buyer waits for the retry delay that the service gave
                 try? await Task.sleep(for: min(error.retryAfter ?? .milliseconds(100), .seconds(2)))
             } catch {
                 return false
@@ -92,7 +92,7 @@ struct Buyer: Sendable {
     }
 }
 
-/// A tally into which several may write.
+/// A tally that several tasks can write to.
 final class Notes: Sendable {
     private let state = Mutex(Tally())
 

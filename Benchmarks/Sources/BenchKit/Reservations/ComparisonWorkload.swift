@@ -1,16 +1,16 @@
 import Reservations
 
-/// Strategy by store, on one item that all want or spread over many, in turns with the same without the library.
+/// Compares each strategy on each store, for one hot item or for many items. The baselines take turns with them.
 struct ComparisonWorkload: Sendable {
     static let name = "reservations"
 
     let name: String
     let itemCounts: [Int]
-    /// How many ask at the same time.
+    /// The number of concurrent buyers.
     var workers = 32
-    /// How many do in a crowd: the more wait, the more are decided at once.
+    /// The number of concurrent buyers in a crowd. More waiting buyers make larger batches.
     var crowd = 512
-    /// Whether pgbench sends the statements one by one, too.
+    /// Whether pgbench also runs with the individual statements.
     var hasStatements = true
 
     static let all = [
@@ -30,7 +30,7 @@ struct ComparisonWorkload: Sendable {
         }
     }
 
-    /// A strategy and how many buyers it has, with what it came to.
+    /// A strategy with its number of buyers and its results.
     private struct Lane {
         let field: Field
         let workers: Int
@@ -88,7 +88,7 @@ struct ComparisonWorkload: Sendable {
         row.impl += crowd
         row.cell = .init(
             line: entrant.strategy.name + crowd, column: "\(entrant.place), \(Figure.count(items, "item"))")
-        // Two points are no curve.
+        // Two points are too few for a curve.
         if itemCounts.count > 2 { row.point = .init(curve: entrant.name + crowd, axis: "items", x: Double(items)) }
         return row
     }

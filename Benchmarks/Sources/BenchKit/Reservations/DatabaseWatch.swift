@@ -1,14 +1,15 @@
 import Foundation
 import TestSupport
 
-/// For how long connections to PostgreSQL were in use, all together, and for how long of that they waited for a lock.
+/// The total time for which PostgreSQL connections were in use, and the part of it that they waited for a lock.
 struct DatabaseTime: Sendable, Equatable, Codable {
     var microseconds: Double
     var waiting: Double
 }
 
 extension DatabaseTime {
-    /// What `psql` has said: a line for each look, with the connections in use and those of them that wait. `nil` when there is none.
+    /// Parses `psql`'s output: one line per sample, with the numbers of busy and of waiting connections. Returns `nil`
+    /// if there is no sample.
     init?(looks: String, seconds: Double) {
         let counts = looks.split(separator: "\n").map { $0.split(separator: "|").compactMap { Double($0) } }
             .filter { $0.count == 2 }
@@ -19,15 +20,16 @@ extension DatabaseTime {
     }
 }
 
-/// Looks at PostgreSQL's connections twenty times a second, over one of its own.
+/// Samples PostgreSQL's connections twenty times a second, over a separate connection.
 ///
-/// How many are in use on average, times the seconds, is for how long they were: exact but for chance, which a second of looks leaves
-/// at some percent. The server's own sum (`pg_stat_database.active_time`) comes up to ten seconds late and knows no locks.
+/// The mean number of busy connections times the duration estimates their total busy time. After one second, the
+/// sampling error is a few percent. The server's own sum (`pg_stat_database.active_time`) is up to ten seconds late,
+/// and does not show lock waits.
 struct DatabaseWatch {
     private let psql = Process()
     private let output = Pipe()
 
-    /// `extend` is no wait for somebody's decision: a table's file grows.
+    /// `extend` is excluded because it is a wait for a table's file to grow, not for another transaction.
     private static let question = """
         SELECT count(*) FILTER (WHERE state <> 'idle'),
             count(*) FILTER (WHERE wait_event_type = 'Lock' AND wait_event <> 'extend')
@@ -44,15 +46,15 @@ struct DatabaseWatch {
         try psql.run()
         try input.fileHandleForWriting.write(contentsOf: Data(Self.question.utf8))
         try input.fileHandleForWriting.close()
-        // It has started when it has looked once, before anybody came: that one does not count, and its start costs nobody time.
+        // Wait for the first sample and discard it, so that psql's startup is not part of the measurement.
         _ = output.fileHandleForReading.availableData
     }
 
-    /// Ends it, so many seconds after it began.
+    /// Stops sampling. `seconds` is the time since sampling began.
     func end(after seconds: Double) -> DatabaseTime? {
-        // This process's threads block what asks more kindly, and its children with them.
+        // This process's threads block the gentler signals, and its children inherit that mask.
         kill(psql.processIdentifier, SIGKILL)
-        // Minutes of looks are a fraction of what a pipe holds: until now nobody had to read.
+        // A pipe holds many minutes of samples, so it is enough to read it now.
         let looks = output.fileHandleForReading.readDataToEndOfFile()
         psql.waitUntilExit()
         return DatabaseTime(looks: String(decoding: looks, as: UTF8.self), seconds: seconds)

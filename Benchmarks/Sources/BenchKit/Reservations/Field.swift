@@ -3,7 +3,7 @@ import Reservations
 import Synchronization
 import TestSupport
 
-/// One strategy on one store, with buckets of its own: where buyers run, once or several times.
+/// One strategy on one store, with its own buckets. Buyers run against it once or several times.
 struct Field: Sendable {
     let entrant: ReservationStage.Entrant
     let buckets: [Bucket]
@@ -14,7 +14,7 @@ struct Field: Sendable {
 
     /// Stocks the buckets.
     ///
-    /// - Parameter minimumHold: the shortest that buyers may ask for.
+    /// - Parameter minimumHold: the shortest hold that buyers may ask for.
     init(
         _ entrant: ReservationStage.Entrant, _ capacities: [Bucket: Int], minimumHold: Duration? = nil
     ) async throws {
@@ -40,7 +40,7 @@ struct Field: Sendable {
         }
     }
 
-    /// Buyers who each begin their next turn when the last is over, until the time is up or `turn` returns `false`.
+    /// Runs buyers that each begin a turn when their last one ends, until the time is up or `turn` returns `false`.
     func closedLoop(
         workers: Int, seconds: Double, _ turn: @escaping @Sendable (inout Buyer) async -> Bool
     ) async -> Tally {
@@ -60,7 +60,7 @@ struct Field: Sendable {
         return total
     }
 
-    /// Buyers who come when they come, however long the others take. Latencies count from when they should have come.
+    /// Runs buyers that arrive on schedule, however long the others take. Latencies count from the scheduled arrival.
     func openLoop(
         buyers: Int, seconds: Double, maximumOutstanding: Int, _ turn: @escaping @Sendable (inout Buyer) async -> Void
     ) async -> Tally {
@@ -71,7 +71,7 @@ struct Field: Sendable {
             await withDiscardingTaskGroup { group in
                 for number in 0..<buyers {
                     let came = start + .seconds(seconds * Double(number) / Double(buyers))
-                    // sleep: buyers come at their time, which is the load that is measured
+                    // sleep: the arrival schedule is the load that is measured
                     if came > .now { try? await Task.sleep(until: came, clock: .continuous) }
                     guard outstanding.count < maximumOutstanding else {
                         notes.write { $0.dropped += 1 }
@@ -88,7 +88,7 @@ struct Field: Sendable {
         }
     }
 
-    /// How many buyers are on their way.
+    /// Counts the buyers whose turn has not ended.
     private final class Outstanding: Sendable {
         private let number = Atomic(0)
         var count: Int { number.load(ordering: .relaxed) }
@@ -96,10 +96,10 @@ struct Field: Sendable {
         func leave() { number.subtract(1, ordering: .relaxed) }
     }
 
-    /// Adds up what was noted while `body` ran. Each tally has two histograms, which take long to make and to add up: they are made
-    /// before the clock starts, and added when it has stopped.
+    /// Sums what was recorded while `body` ran. Each tally has two histograms, which are slow to create and to merge,
+    /// so both steps happen outside the measured time.
     private func timed(_ notes: [Notes], _ body: () async -> Void) async -> Tally {
-        // Without it a figure is missing, and nothing else.
+        // If the watch cannot start, the report only lacks the database's time.
         let watch = entrant.cluster.flatMap { try? DatabaseWatch($0) }
         let (start, spent) = (ContinuousClock.now, raw_process_cpu_us())
         let attempts = counter.attempts.load(ordering: .relaxed)
@@ -113,7 +113,7 @@ struct Field: Sendable {
         return total
     }
 
-    /// When all buyers have gone.
+    /// Call this after all buyers have finished.
     func faults() async throws -> Faults {
         var states: [BucketState] = []
         for start in stride(from: 0, to: buckets.count, by: 500) {
@@ -124,7 +124,7 @@ struct Field: Sendable {
         return faults
     }
 
-    /// The server logs each, whatever its client makes of it.
+    /// The server logs every deadlock, even if the client retries the transaction.
     private static func deadlocks(_ entrant: ReservationStage.Entrant) -> Int {
         (entrant.cluster?.log ?? "").split(separator: "\n").count { $0.contains("deadlock detected") }
     }

@@ -1,6 +1,6 @@
 import Reservations
 
-/// Everybody comes within ten seconds, and wants one of a thousand.
+/// All buyers arrive within ten seconds, and each wants one of a thousand units.
 struct FlashSale {
     let stage: ReservationStage
     let entrant: ReservationStage.Entrant
@@ -54,15 +54,15 @@ struct FlashSale {
         try Self.count(buyers, of: tally, in: &row)
         row.extra["offered_per_s"] = Double(buyers) / seconds
         row.extra["asked_again"] = Double(tally.repetitions)
-        // The last one closes the sale.
+        // The time of the last sale is the sell-out time only if all units were sold.
         if count == units { row.extra["sold_out_after_s"] = tally.figures["sold_out_after_s"] }
         return row
     }
 
-    /// What can become of a buyer. Dropped ones never asked: too many were waiting when they came.
+    /// A buyer's possible outcomes. A dropped buyer never sent a request, because too many others were waiting.
     static let outcomes = ["sold", "told_sold_out", "turned_away", "dropped"]
 
-    /// Notes what became of every buyer. Whoever was dropped or turned away counts as waiting for ever.
+    /// Records every buyer's outcome. Buyers who were dropped or turned away count as waiting forever.
     static func count(_ buyers: Int, of tally: Tally, in row: inout ResultRow) throws {
         let counts = outcomes.map { $0 == "dropped" ? Double(tally.dropped) : tally.figures[$0] ?? 0 }
         guard Int(counts.reduce(0, +)) == buyers else {
@@ -78,7 +78,7 @@ struct FlashSale {
         }
     }
 
-    /// What nearly everybody is told in a sale, as fast as it goes: one unit, which is sold before they come.
+    /// Measures the rate of sold-out refusals, which nearly all buyers of a sale get. The only unit is sold beforehand.
     private func soldOut() async throws -> ResultRow {
         let item = Bucket.counted("flash-sale \(entrant.strategy.name) gone")
         let field = try await Field(entrant, [item: 1])

@@ -2,8 +2,8 @@ import Reservations
 import Synchronization
 import TestSupport
 
-/// Of a hundred holds 40 are confirmed, 30 cancelled and 30 left until their time is up; 5 requests are sent twice at the
-/// same moment.
+/// Of every hundred holds, 40 are confirmed, 30 are cancelled and 30 expire. Five requests in a hundred are sent twice
+/// at the same time.
 struct Lifecycle {
     let stage: ReservationStage
     let entrant: ReservationStage.Entrant
@@ -42,7 +42,7 @@ struct Lifecycle {
         let result: Result<Reservation, ReservationError>
         if Int.random(in: 0..<100) < 5 {
             let (service, copy) = (buyer.field.service, buyer)
-            // The twin knows nothing of the first; whichever was first, both must be told of one reservation.
+            // Whichever of the two identical requests arrives first, both must get the same reservation.
             async let twin = try? service.reserve([line], for: holder, ttl: hold, key: "reserve")
             result = await copy.reserve([line], for: holder, ttl: hold)
             ends.isSentTwice()
@@ -67,12 +67,12 @@ struct Lifecycle {
     ) async {
         let isDone = state == .confirmed ? await buyer.confirm(reservation) : await buyer.cancel(reservation)
         if isDone { return ends.write(reservation, state) }
-        // On a machine that stands still the hold may be over before it is decided: that is no fault.
+        // If the machine stalls, the hold may expire before it is confirmed or cancelled. That is not a fault.
         if state == .confirmed { buyer.field.book.giveUp(reservation) }
         ends.write(reservation, .expired)
     }
 
-    /// A sample of all that were told, as the store has them now.
+    /// Compares a sample of the expected final states with those in the store.
     private func compare(_ ends: Ends, _ field: Field) async throws {
         for (reservation, state) in ends.all.shuffled().prefix(2_000) {
             let found = try await field.service.status(reservation.id, for: reservation.holder)
@@ -80,7 +80,7 @@ struct Lifecycle {
         }
     }
 
-    /// How each reservation must be found in the end.
+    /// Records the expected final state of each reservation.
     private final class Ends: Sendable {
         private struct State {
             var all: [(Reservation, Reservation.State)] = []

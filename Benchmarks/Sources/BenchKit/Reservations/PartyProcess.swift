@@ -9,7 +9,7 @@ struct PartyProcess: Codable, Sendable {
         /// The labels; empty if the party was refused.
         var seats: [Int] = []
         var refusal: String?
-        /// From when the party was due.
+        /// The time from the party's scheduled arrival to its answer.
         var wait: Duration = .zero
         var answeredAt: Date = .distantPast
     }
@@ -17,7 +17,7 @@ struct PartyProcess: Codable, Sendable {
     struct Report: Codable, Sendable {
         let answers: [Answer]
         let processorSeconds: Double
-        /// Of the call that read the layout, before the sale.
+        /// The duration of the call that read the layout, before the sale.
         let firstCall: Duration
     }
 
@@ -30,14 +30,14 @@ struct PartyProcess: Codable, Sendable {
     let start: Date
     let seconds: Double
 
-    /// Runs it as a process of its own.
+    /// Runs the parties in a child process.
     func launch() async throws -> Report {
         let arguments = [Self.mark, String(decoding: try JSONEncoder().encode(self), as: UTF8.self)]
         return try JSONDecoder().decode(
             Report.self, from: Data(await Program.run(ContenderProcess.ownProgram, arguments).utf8))
     }
 
-    /// Plays the part and ends this process, if the command line asks for that.
+    /// Runs the parties and ends this process, if the command line asks for that.
     static func playIfAsked() async {
         guard CommandLine.arguments.count == 3, CommandLine.arguments[1] == mark else { return }
         do {

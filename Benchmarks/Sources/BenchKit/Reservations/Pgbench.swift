@@ -7,23 +7,23 @@ struct Pgbench: Sendable {
     let cluster: PostgreSQLTestCluster
     let schema: String
     let connections: Int
-    /// Of a relay before the cluster; `nil` for the cluster's own.
+    /// The port of a relay in front of the cluster, or `nil` to connect directly.
     var port: Int?
 
     enum Rule: String, Sendable {
         case atomic, pessimistic
-        /// What is written under a distributed lock, without the lock.
+        /// The write that is made under a distributed lock, but without taking the lock.
         case fenced
     }
 
-    /// What it sends for each hold.
+    /// The SQL that pgbench sends for each hold.
     enum Script: Hashable, Sendable {
-        /// The very calls of the schema's functions that the library makes.
+        /// The same calls of the schema's functions that the library makes.
         case call(Rule)
-        /// The statements of which the function consists, without it: one after the other in a transaction.
+        /// The function's statements, sent one by one in a transaction.
         case statements(Rule)
 
-        /// For people.
+        /// The name in the reports.
         var title: String {
             switch self {
             case .call(let rule): "call \(rule.rawValue)"
@@ -39,7 +39,7 @@ struct Pgbench: Sendable {
             }
         }
 
-        /// Greater than any that a row has seen, as that of whoever has the lock is: else the row refuses before it looks further.
+        /// Like a lock holder's token, this is greater than any fence. Otherwise the row would refuse the claim early.
         private static let token = "9007199254740991"
 
         private static func call(_ rule: Rule, _ demand: Demand) -> String {
@@ -84,13 +84,13 @@ struct Pgbench: Sendable {
 
     /// Transactions per second.
     ///
-    /// - Parameter count: how many each client makes. Not for how long: pgbench's clock is SIGALRM, which this process's
-    ///   threads block, and its children with them.
+    /// - Parameter count: the number of transactions per client. A time limit would not work: pgbench's timer is
+    ///   SIGALRM, which this process's threads block, and its children inherit that mask.
     func run(_ script: Script, items: Int, count: Int, demand: Demand = .even) async throws -> Double {
         try await OwnFolder.with("pgbench") { folder in
             let file = "\(folder)/script.sql"
             try script.text(demand).write(toFile: file, atomically: true, encoding: .utf8)
-            // The library is watched, too.
+            // The library's runs are sampled too, so this keeps the overhead equal.
             let watch = try? DatabaseWatch(cluster)
             defer { _ = watch?.end(after: 0) }
             let output = try await Program.run(

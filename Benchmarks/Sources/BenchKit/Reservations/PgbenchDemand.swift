@@ -1,25 +1,26 @@
 extension Pgbench {
-    /// What its clients want, and what they do with it.
+    /// The requests of pgbench's clients, and what the clients do with their holds.
     ///
-    /// Two of them never want the last one at once, for there the library asks again and pgbench gives up: either there is plenty, or
-    /// nothing, or each client has a part of its own.
+    /// Two clients never compete for the last unit, because the library would retry and pgbench would give up. Either
+    /// there is plenty of stock, or none, or each client has its own part.
     enum Demand: Sendable, Equatable {
-        /// One of the items, all alike.
+        /// One of the items, chosen uniformly.
         case even
-        /// One of the items by Zipf's law. pgbench has none with an exponent of 1: a thousandth more has to do.
+        /// One of the items, chosen by Zipf's law. pgbench does not support an exponent of 1, so 1.001 replaces it.
         case zipf(Double)
-        /// Three of fifty, which is what carts of one to five come to.
+        /// Three of fifty items, which is the mean for carts of one to five.
         case carts
         /// An item of which nothing is left.
         case soldOut(String)
         /// Groups of one to four in turn, side by side, in the client's part of the hall. Four groups take ten seats.
         case seats(hall: String, each: Int)
-        /// One to seven nights of June 2027 in the client's own room, `<prefix> 0` and so on, given back at once.
+        /// One to seven nights of June 2027 in the client's own room, `<prefix> 0` and so on, cancelled at once.
         case stays(String)
-        /// One of ten items, held for two seconds; of a hundred holds 40 are confirmed, 30 cancelled and 30 left, as in w6.
+        /// One of ten items, held for two seconds. As in `lifecycle`, 40% are confirmed, 30% are cancelled and 30%
+        /// expire.
         case lives
 
-        /// Chooses, in pgbench's own language.
+        /// The pgbench commands that make the random choice.
         var choice: String {
             switch self {
             case .even: "\\set item random(1, :items)\n"
@@ -39,7 +40,7 @@ extension Pgbench {
             }
         }
 
-        /// The arguments of the functions that say what is wanted: kinds, items, labels and nights.
+        /// The function arguments that identify the buckets: kinds, items, labels and nights.
         var buckets: String {
             switch self {
             case .even, .zipf, .lives: "'{counted}', ARRAY['bench ' || :item], '{\"\"}', '{\"\"}'"
@@ -62,7 +63,7 @@ extension Pgbench {
             }
         }
 
-        /// How many of each.
+        /// The quantity of each line.
         var quantities: String {
             switch self {
             case .even, .zipf, .lives, .soldOut: "'{1}'"

@@ -5,15 +5,15 @@ import ReservationsPostgreSQL
 import ReservationsSQLite
 import TestSupport
 
-/// Both stores, each with a waiting line that runs, the locks, and what stands beside them: pgbench on the same server as the
-/// library, and SQLite without it on the same disk.
+/// The environment of the reservation workloads: both stores, each with a running waiting line, the locks, and the
+/// baselines. pgbench uses the same server as the library, and the SQLite loop uses the same disk.
 struct ReservationStage {
     /// A store, and all strategies on it.
     struct Place: Sendable {
         let name: String
         let store: any QueueingReservationStore
         fileprivate let queue: RedisStreamQueue
-        /// What the queue may leave on its server, by partition.
+        /// The keys that the queue may leave on its server, by partition.
         fileprivate let keys: [[String]]
         fileprivate let line: WaitingLine
         var strategies: [Strategy] = []
@@ -24,13 +24,13 @@ struct ReservationStage {
         let place: String
         let store: any QueueingReservationStore
         let strategy: Strategy
-        /// The cluster, where the store is PostgreSQL.
+        /// The cluster, if the store is PostgreSQL.
         let cluster: PostgreSQLTestCluster?
 
         var name: String { "\(place) \(strategy.name)" }
 
-        /// What pgbench does beside it. `queued` stands beside what a transaction for each request does at best; so does
-        /// `optimistic`, for pgbench cannot try again when others were faster.
+        /// The pgbench rule with which this strategy is compared. `queued` is compared with the best case of one
+        /// transaction per request. So is `optimistic`, because pgbench cannot retry after a conflict.
         private var rule: Pgbench.Rule {
             switch strategy.name {
             case "locked": .fenced
@@ -39,16 +39,16 @@ struct ReservationStage {
             }
         }
 
-        /// The same without the library. All strategies come to the same transaction in SQLite.
+        /// The same work without the library. In SQLite, all strategies result in the same transaction.
         var baseline: Baseline { cluster == nil ? .sqlite : .pgbench(.call(rule)) }
 
-        /// What pgbench can send as plain statements, too.
+        /// The baseline with individual statements, if pgbench has one for this strategy.
         var statements: Baseline? {
             cluster == nil || rule == .fenced ? nil : .pgbench(.statements(rule))
         }
     }
 
-    /// As many as the store opens by default, for the library and for pgbench.
+    /// The store's default number of connections, which the library and pgbench both use.
     static let connections = PostgreSQLReservationStore.Configuration().maximumConnections
 
     let context: Context
@@ -57,8 +57,8 @@ struct ReservationStage {
     let sqlite: BareSQLite
     private let places: [Place]
 
-    /// Starts everything, lends it to `body`, and ends it. In the end both stores are audited: what they find makes the first
-    /// of their rows fail.
+    /// Starts the stage, runs `body`, and stops the stage. Both stores are then audited, and any finding fails the
+    /// first row of that store.
     static func with(_ context: Context, _ body: (ReservationStage) async throws -> Outcome) async throws -> Outcome {
         guard let redis = context.servers(1, for: "A reservation workload") else { return Outcome() }
         var options = PostgreSQLTestCluster.Options()
@@ -112,7 +112,7 @@ struct ReservationStage {
         return try result.get()
     }
 
-    /// The server may not be ours. Keys of one partition only at once, for a cluster's sake.
+    /// Cleans up, because the server may not be ours. Each `DEL` has the keys of one partition, as a Cluster requires.
     private static func remove(_ keys: [[String]], from redis: String) throws {
         let connection = try RawConnection(Endpoint(redis))
         for keys in keys { try connection.query(["DEL"] + keys) }
@@ -167,7 +167,7 @@ struct ReservationStage {
             strategies: [.atomic, .pessimistic(), .optimistic(), .locked(locks, options: options), .queued(line)])
     }
 
-    /// pgbench has items of its own.
+    /// Stocks the items that only pgbench uses.
     func stockBench() async throws {
         let items = (1...1_000).map { (Bucket.counted("bench \($0)"), 10_000_000) }
         try await Self.stock(Dictionary(uniqueKeysWithValues: items), in: places[0].store)
@@ -182,7 +182,7 @@ struct ReservationStage {
         outcome.rows[index].firstError = outcome.rows[index].firstError ?? findings[0].detail
     }
 
-    /// Adds capacity: a few at once, for SQLite has one writer, and a limit for those who wait for it.
+    /// Adds capacity to a few buckets at a time, because SQLite has one writer and limits how many calls wait for it.
     static func stock(_ capacities: [Bucket: Int], in store: any ReservationStore) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for (index, (bucket, capacity)) in capacities.enumerated() {

@@ -1,4 +1,4 @@
-/// What is measured of reservations; all of it starts a PostgreSQL of its own, and runs when it is asked for.
+/// The reservation workloads. Each starts a private PostgreSQL, and runs only if `--only` names it.
 enum ReservationWorkloads {
     static let all =
         ComparisonWorkload.all.map { comparison in

@@ -5,9 +5,9 @@ import Synchronization
 struct SeatMap {
     /// How a group chooses.
     enum Choice: String, CaseIterable {
-        /// Seats anywhere that its picture of the hall shows as free.
+        /// Any seats that the buyers' picture of the hall shows as free.
         case click
-        /// The first free ones: where everybody looks.
+        /// The first free seats, which all groups compete for.
         case bestAvailable = "best available"
     }
 
@@ -37,7 +37,7 @@ struct SeatMap {
                 picture.take(first..<first + size)
             case .failure(let error):
                 guard case .seatUnavailable(let taken, _, _) = error.code else { return true }
-                // The refusal shows him which are gone.
+                // The refusal tells the buyer which seats are taken.
                 for seat in taken { if let number = Int(seat.label) { picture.take(number..<number + 1) } }
             }
             return true
@@ -79,10 +79,10 @@ struct SeatMap {
             state = Mutex(State(isFree: Array(repeating: true, count: seats)))
         }
 
-        /// Seats that are free between two that are not, when nine of ten were taken; `nil` before.
+        /// The number of free seats without a free neighbour when the hall became 90% full, or `nil` before that.
         var orphans: Int? { state.withLock { $0.orphans } }
 
-        /// The first of so many free seats side by side in a row; `nil` when there are none.
+        /// Returns the first of `size` adjacent free seats in one row, or `nil` if there are none.
         func choose(_ size: Int, _ choice: Choice) -> Int? {
             state.withLock { state in
                 let count = state.isFree.count

@@ -10,7 +10,7 @@ struct ShopWorkload {
         let buyers: Int
         let items: Int
         var processes: Int = 1
-        /// Those of `reservation-client`.
+        /// The options of `reservation-client`.
         var options: [String] = []
         var strategies: [String] = ["atomic", "locked"]
         var store: Store = .postgreSQL
@@ -26,7 +26,7 @@ struct ShopWorkload {
         case blocked
     }
 
-    /// The rate is the sum over all processes, the failures are their mean, and the rest is that of the worst one.
+    /// The rate is the sum over all processes, the failures are their mean, and the rest is from the worst process.
     private struct Figures {
         var speed: Double = 0
         var p99: Double = 0
@@ -93,7 +93,7 @@ struct ShopWorkload {
 
     private func run(_ situations: [Situation]) async throws -> Outcome {
         guard let redis = context.servers(1, for: "A reservation workload") else { return Outcome() }
-        // It tells new nodes that they are new.
+        // Opening the library initializes new nodes, which ends their quarantine.
         try await OpenedLibrary.with(redis) { _ in }
         var options = PostgreSQLTestCluster.Options()
         options.isDurable = true
@@ -163,7 +163,7 @@ struct ShopWorkload {
         var figures: [Figures] = options.clients.map { _ in Figures() }
         let order = options.clients.indices
         for index in round.isMultiple(of: 2) ? order.reversed() : Array(order) {
-            // scripts/bench builds it beside the client of locks.
+            // scripts/bench builds this program in the same folder as lock-client.
             let program =
                 URL(filePath: options.clients[index].program).deletingLastPathComponent().path + "/reservation-client"
             let numbers = [situation.buyers / situation.processes, situation.items, situation.processes]

@@ -1,10 +1,10 @@
 import Reservations
 
-/// A situation in which all strategies have to do well, on both stores.
+/// A scenario that is measured with all strategies on both stores.
 struct SituationWorkload: Sendable {
     let name: String
     let title: String
-    /// Whether pgbench wants its thousand items.
+    /// Whether pgbench's thousand items must be stocked.
     var hasBench = false
     let run: @Sendable (ReservationStage, ReservationStage.Entrant) async throws -> [ResultRow]
 
@@ -48,23 +48,25 @@ struct SituationWorkload: Sendable {
 }
 
 extension ReservationStage {
-    /// How long a closed loop runs: all rounds in one, for what is looked for is a fault.
+    /// How long a closed loop runs. Several rounds are joined into one run, because its purpose is to find faults.
     var loopSeconds: Double { context.options.seconds * Double(min(context.options.rounds, 3)) }
 
     var isQuick: Bool { context.options.isQuick }
 
-    /// What is reached without the library right after, with the same demand; `nil` where nothing sends that.
+    /// Runs the baseline right after the library, with the same demand, and returns its rate. Returns `nil` if no
+    /// baseline supports that demand.
     ///
-    /// - Parameter count: how many transactions each connection makes; for about as long as the library had, by default.
+    /// - Parameter count: the number of transactions per connection. By default, the run takes about as long as the
+    ///   library's.
     func bench(
         _ entrant: Entrant, _ demand: Pgbench.Demand, beside tally: Tally, count: Int? = nil
     ) async throws -> [Double]? {
         switch (entrant.baseline, demand) {
         case (.sqlite, .even), (.sqlite, .zipf):
-            // One transaction at a time writes, whichever item it is about.
+            // SQLite has only one writer at a time, so the choice of items does not matter.
             return [try await sqlite.run(items: 1_000, seconds: loopSeconds / 2)]
         case (.sqlite, _):
-            // The loop in C knows a hold of one item, and nothing else.
+            // The C loop supports only holds of a single item.
             return nil
         case (.pgbench(let script), _):
             let count = count ?? min(max(20, Int(tally.sample.perSecond * loopSeconds / 2) / Self.connections), 2_000)
@@ -72,14 +74,14 @@ extension ReservationStage {
         }
     }
 
-    /// Buckets for pgbench alone, of one unit each.
+    /// Stocks buckets of one unit each, which only pgbench uses.
     func stockBench(_ buckets: [Bucket], for entrant: Entrant) async throws {
         guard entrant.cluster != nil else { return }
         try await Self.stock(Dictionary(uniqueKeysWithValues: buckets.map { ($0, 1) }), in: entrant.store)
     }
 }
 
-/// Many items, of which buyers want all alike or a few most.
+/// Many items, with demand that is either uniform or concentrated on a few.
 struct SkewedDemand {
     let stage: ReservationStage
     let entrant: ReservationStage.Entrant
@@ -116,8 +118,9 @@ struct Carts {
     let entrant: ReservationStage.Entrant
 
     func run() async throws -> ResultRow {
-        // Every tenth runs out: then a cart must not have its other lines either. A refusal is less work than a hold, and the
-        // carts of pgbench all succeed, so the figures are those of a second turn, in which there is enough of everything.
+        // In the first turn, every tenth item runs out, and a refused cart must not hold its other lines. The figures
+        // come from a second turn with enough stock, because a refusal is cheaper than a hold and all of pgbench's
+        // carts succeed.
         let (_, refusing) = try await fill("scarce", seconds: stage.loopSeconds / 2) { $0 % 10 == 0 ? 25 : 10_000_000 }
         var (tally, faults) = try await fill("plenty", seconds: stage.loopSeconds) { _ in 10_000_000 }
         faults += refusing
@@ -160,7 +163,7 @@ struct Stays {
             let room = "\(prefix) \(Int.random(in: 0..<Self.rooms))"
             let stay = Line.stay(room, arrival: Self.date(first), nights: length)
             if case .success(let reservation) = await buyer.reserve(stay) { buyer.live.append(reservation) }
-            // Rooms become free again, so that there is something to fight for all the time.
+            // Cancel old stays, so that there are always free rooms to compete for.
             if buyer.live.count > Self.liveStays {
                 let oldest = buyer.live.removeFirst()
                 if !(await buyer.cancel(oldest)) { field.book.misses(oldest.id) }

@@ -1,11 +1,11 @@
 import Foundation
 
-/// Chooses among so many: each alike, or the first far more often than the last.
+/// Chooses a random index, either uniformly or with a strong bias toward the first.
 struct Skew: Sendable {
-    /// How likely one of those up to here is.
+    /// The cumulative weights.
     private let sums: [Double]
 
-    /// Zipf's law: the n-th is chosen in proportion to 1 / n^exponent; with 0 all are alike.
+    /// Zipf's law: the n-th is chosen in proportion to 1 / n^exponent. An exponent of 0 gives a uniform choice.
     init(count: Int, exponent: Double) {
         var sum = 0.0
         sums = (1...max(count, 1)).map { rank in

@@ -1,24 +1,24 @@
 import Histogram
 
-/// What buyers did in one run.
+/// The results of the buyers in one run.
 struct Tally: Sendable {
-    /// What succeeded, with its latencies.
+    /// The successful requests, with their latencies.
     var sample = Sample()
-    /// How long buyers waited who were finally refused.
+    /// The latencies of the requests that were finally refused.
     var refusals = Sample.emptyHistogram
-    /// Why somebody got nothing, by code.
+    /// The number of refusals for each error code.
     var refused: [String: Int] = [:]
-    /// How long each buyer waited for a decision: a hold, or that there is no stock. Only a flash sale notes it.
+    /// How long each buyer waited for a hold or for a sold-out answer. Only the sale workloads record this.
     var decisions: [Duration] = []
-    /// How often databases were asked to claim.
+    /// The number of claim attempts on the store.
     var attempts = 0
     /// Buyers who were dropped because too many were active.
     var dropped = 0
-    /// How often a buyer asked again for the same.
+    /// The number of retried requests.
     var repetitions = 0
-    /// `nil` where there are no connections to look at.
+    /// This is `nil` if the store has no connections to sample.
     var database: DatabaseTime?
-    /// What only one workload counts.
+    /// Workload-specific counts.
     var figures: [String: Double] = [:]
 
     mutating func succeeded(after latency: Duration) {
@@ -31,7 +31,7 @@ struct Tally: Sendable {
         refusals.record(Self.nanoseconds(latency))
     }
 
-    /// What several buyers did at the same time: seconds and processor time are the run's, set afterwards.
+    /// Merges the tally of a concurrent buyer. The caller sets the seconds and the processor time afterwards.
     mutating func add(_ other: Tally) {
         sample.operations += other.sample.operations
         sample.latencies.add(other.sample.latencies)
@@ -51,7 +51,7 @@ struct Tally: Sendable {
 }
 
 extension ResultRow {
-    /// The database's, for each request that was answered, whatever the answer was. `nil` when it is not known of all runs.
+    /// Returns the database's time per answered request, including refusals, or `nil` if any run lacks it.
     private static func time(_ tallies: [Tally]) -> DatabaseTime? {
         let times = tallies.compactMap(\.database)
         let answers = tallies.reduce(0) { $0 + $1.sample.operations + $1.refused.values.reduce(0, +) }
@@ -64,8 +64,8 @@ extension ResultRow {
     /// Sums up the runs of one strategy on one store.
     ///
     /// - Parameters:
-    ///   - calls: what pgbench reached in the same rounds with the library's own call; `nil` where there is no pgbench.
-    ///   - statements: the same with the statements one after the other.
+    ///   - calls: the baseline's rates in the same rounds with the library's own call, or `nil` if there is none.
+    ///   - statements: pgbench's rates with the individual statements.
     static func of(
         _ tallies: [Tally], in workload: String, impl: String, workers: Int, faults: Faults,
         calls: [Double]? = nil, statements: [Double]? = nil

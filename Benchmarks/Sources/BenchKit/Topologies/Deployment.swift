@@ -7,7 +7,7 @@ struct Deployment: Sendable {
         case node
         /// A master and two replicas.
         case replicated
-        /// The same, and one Sentinel: an election among more would be over before the promotion.
+        /// A master, two replicas and one Sentinel. An election among more Sentinels would end before the promotion.
         case sentinel
         /// Three shards.
         case cluster(replicas: Int, nodeTimeout: Duration = .seconds(15))
@@ -20,7 +20,7 @@ struct Deployment: Sendable {
     private let ports: [UInt16: Int]
     private let entrance: RedisTestServer
 
-    /// For how long a master is silent before it is replaced. With 1 s a Sentinel sometimes deposes its successor, too.
+    /// How long a master is silent before it is replaced. With 1 s, a Sentinel sometimes replaces the new master too.
     static let detection = Duration.seconds(2)
 
     func address(of server: RedisTestServer) -> String { "127.0.0.1:\(port(of: server))" }
@@ -35,7 +35,7 @@ struct Deployment: Sendable {
         }
     }
 
-    /// Connects, tells the servers that they are new, lends the client to `body`, and shuts it down.
+    /// Connects, initializes the new servers, runs `body` with the client, and shuts the client down.
     func withClient<Result>(
         _ failoverGuard: RedisLocks.Configuration.FailoverGuard, ttl: Duration = Context.ttl,
         _ body: (RedisLocks) async throws -> Result
@@ -57,7 +57,7 @@ struct Deployment: Sendable {
 }
 
 extension Deployment {
-    /// How far away servers are put, and by which program.
+    /// The delay to the servers, and the relay program that adds it.
     struct Distance: Sendable {
         var delay: Duration
         var relay = ContenderProcess.ownProgram
@@ -93,7 +93,7 @@ extension Deployment {
         }
     }
 
-    /// Clients and replicas go where a server says that it is.
+    /// Clients and replicas connect to the port that a server announces, so each server announces its relay port.
     private func announceShards() async throws {
         let servers = shards.flatMap { $0 }
         for server in servers {
@@ -126,7 +126,7 @@ extension Deployment {
     }
 
     private func watch() async throws {
-        // Or a busy machine makes it distrust its clock for 30 s.
+        // Otherwise a busy machine puts the Sentinel into TILT mode for 30 s.
         try entrance.command("SENTINEL", "DEBUG", "TILT-TRIGGER", "600000")
         try entrance.command("SENTINEL", "MONITOR", "locks", "127.0.0.1", port(of: shards[0][0]), "1")
         try entrance.command(

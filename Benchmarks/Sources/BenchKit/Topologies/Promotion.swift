@@ -2,7 +2,8 @@ import CRawRedis
 import RedisLocks
 import TestSupport
 
-/// A master is killed, and a task asks for a free name at once: the time from a replica's promotion to that grant.
+/// Measures the time from a replica's promotion to the first grant. A task asks for a free name as soon as the master
+/// is killed.
 struct Promotion: Sendable {
     var isCluster: Bool
     var mustPause: Bool
@@ -11,10 +12,10 @@ struct Promotion: Sendable {
         [false, true].map { Promotion(isCluster: isCluster, mustPause: $0) }
     }
 
-    /// Short, since every failover needs new servers that are older than the pause.
+    /// The TTL is short, because every failover needs new servers that are older than the pause.
     private static let maximumTTL = Duration.seconds(2)
     private static let pause = maximumTTL * (1 + RedisLocks.Configuration.benchmark.driftFactor) + .seconds(2)
-    /// Each takes about ten seconds.
+    /// Each round takes about ten seconds.
     private static let mostRounds = 3
 
     /// Milliseconds since the promotion.
@@ -65,7 +66,7 @@ struct Promotion: Sendable {
             // A server that has served a full resynchronization, as for a backup, cannot prove that it lacks nothing.
             _ = try await onThread { try RawConnection(Endpoint(replica.url)).query(["PSYNC", "?", "-1"]) }
         } else {
-            // The guard takes a second off for rounding.
+            // The guard subtracts a second from the uptime for rounding.
             try await waitUntil("a replica is older than the pause") {
                 let uptime = try replica.info("server")["uptime_in_seconds"].flatMap { Int($0) } ?? 0
                 return .seconds(uptime - 1) >= Self.pause

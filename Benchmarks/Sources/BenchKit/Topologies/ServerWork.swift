@@ -1,6 +1,6 @@
 import TestSupport
 
-/// What each server of a deployment does for a contender, in turns that are not timed.
+/// Counts the work that each server of a deployment does for a contender, in turns that are not timed.
 struct ServerWork {
     private let watchers: [RawConnection]
     private let isSharded: Bool

@@ -1,7 +1,8 @@
 import CRawRedis
 import RedisLocks
 
-/// What a Cluster and the failover guard cost: `withLock` with each, and without it in the same rounds.
+/// Measures the cost of a Cluster and of the failover guard, by running `withLock` with and without each in the same
+/// rounds.
 struct TopologyWorkload {
     static let name = "topologies"
 
@@ -21,7 +22,7 @@ struct TopologyWorkload {
 
     private typealias Side = (name: String, locks: RedisLocks, deployment: Deployment)
 
-    /// Enough to spread evenly over the shards without being chosen for it.
+    /// This many arbitrary names spread evenly over the shards.
     private static let names = (0..<1024).map { "\(Context.mark):\(name):\($0)" }
 
     func cluster() async throws -> [ResultRow] {
@@ -48,9 +49,9 @@ struct TopologyWorkload {
         }
     }
 
-    /// The second side has its ratio to the first.
+    /// The rows of the second side get their ratio to the first side.
     private func compare(_ sides: [Side], as ratio: String) async throws -> [ResultRow] {
-        // In a Cluster, the first lock of a name makes its stream of tokens.
+        // Warm up: in a Cluster, the first lock of a name creates its token stream.
         for side in sides where !context.options.isQuick {
             for name in Self.names { try await side.locks.withLock(name) { _ in } }
         }
@@ -66,7 +67,7 @@ struct TopologyWorkload {
         }
         let replica = workers == 1 ? sides[1].deployment.shards[0].dropFirst().first : nil
         let ping = try replica.map { [try Ping(sides[1].deployment.address(of: $0))] } ?? []
-        // No watchers: they would add up all servers, also those of the side that rests.
+        // Watchers would sum all servers, including those of the idle side.
         var rounds = Rounds(
             rounds: context.options.rounds, seconds: context.options.seconds, watchers: [], countsReads: false)
         if workers == 1 { rounds = rounds.inShortTurns() }
@@ -94,7 +95,7 @@ struct TopologyWorkload {
     }
 }
 
-/// The round trip to a server. It takes turns with the locks, as it changes with the machine's speed.
+/// Measures the round trip to a server. It takes turns with the locks, because it varies with the machine's speed.
 private final class Ping: Contender {
     let name = "PING"
     let verbs: Set<String> = ["ping"]

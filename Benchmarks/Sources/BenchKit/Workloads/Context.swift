@@ -1,22 +1,23 @@
 import RedisLocks
 
-/// How long and how often.
+/// The number and length of the rounds, and the programs that a run uses.
 struct RunOptions: Sendable, Equatable {
     var rounds = 5
     var seconds = 2.0
     var isQuick = false
-    /// The interpreter that has the other libraries; `nil` for none.
+    /// The Python interpreter that has the other libraries, or `nil` without `--peers`.
     var peersPython: String?
-    /// The example service's program; `nil` where it was not built.
+    /// The example service's program, or `nil` if it was not built.
     var service: String?
-    /// The libraries that run in processes of their own: that of this program, or with `--against` ours and then the other one.
+    /// The builds that run in child processes: this program, or with `--against` ours followed by the other commit's.
     var builds = [Build(name: "library", program: ContenderProcess.ownProgram)]
     /// The builds of Benchmarks/Against: ours, and with `--against` also the other one.
     var clients: [Build] = []
 
     var isComparison: Bool { builds.count > 1 }
 
-    /// What a build may send. Only our own library is watched, and that of another commit may acquire without a script.
+    /// Returns the commands that a build may send. Only our library is captured, and that of another commit may acquire
+    /// without a script.
     func verbs(ofBuild index: Int, ours: Set<String>) -> Set<String> {
         index == 0 ? ours : ours.union(ServerDelta.plainAcquire)
     }
@@ -30,27 +31,28 @@ struct Build: Sendable, Equatable {
     var program: String
 }
 
-/// What a run needs to know besides its workload.
+/// The options, servers and progress display that all workloads of a run share.
 struct Context {
     var options: RunOptions
     var servers: Servers
     var progress: Progress
-    /// Others on these servers. What they send, too, the harness does not count.
+    /// The activity of other clients on these servers. The harness omits the counters that they affect.
     var company = Servers.Company()
     var areServersShared: Bool { company.isLocking }
-    /// Marks this run's names.
+    /// The prefix of this run's lock names.
     static let mark = "bench-\(String(UInt32.random(in: 0 ... .max), radix: 16))"
     var mark: String { Self.mark }
 
     static let ttl = Contest.ttl
 
-    /// Five servers of our own, or all that were given; `nil`, and a note, when that is a single one.
+    /// Returns five private servers, or all servers from `--node`. If there is only one, it prints a note and returns
+    /// `nil`.
     func quorum(for workload: String) -> Servers? {
         if servers.isPrivate { return servers(5, for: workload) }
         return servers.endpoints.count > 1 ? servers : servers(5, for: workload)
     }
 
-    /// The first so many servers; `nil`, and a note, when there are fewer.
+    /// Returns the first `count` servers. If there are fewer, it prints a note and returns `nil`.
     func servers(_ count: Int, for workload: String) -> Servers? {
         if let servers = servers.first(count) { return servers }
         progress.note("\(workload) needs \(count) nodes; left out.")
@@ -58,12 +60,12 @@ struct Context {
     }
 }
 
-/// What came of a workload.
+/// The results of a workload.
 struct Outcome: Sendable {
     var rows: [ResultRow] = []
 }
 
-/// A client of the library with what it was seen to send.
+/// A client of the library, with its captured commands.
 struct OpenedLibrary: Sendable {
     let locks: RedisLocks
     let commands: [LockCommands]
@@ -71,7 +73,7 @@ struct OpenedLibrary: Sendable {
 
     /// Connects, lends the client to `body`, and shuts it down.
     ///
-    /// New private nodes are told that they are new; given ones are left alone.
+    /// Private nodes are initialized. Nodes from `--node` are left alone.
     static func with<Result: Sendable>(
         _ servers: Servers, configuration: RedisLocks.Configuration = .benchmark,
         _ body: (OpenedLibrary) async throws -> Result

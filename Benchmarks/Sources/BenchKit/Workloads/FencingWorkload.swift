@@ -1,5 +1,5 @@
-/// The library's commands beside `SET NX PX` and a compare-and-delete, both in the same loop in C. The difference is what a
-/// fencing token costs.
+/// Compares the library's commands with `SET NX PX` and a compare-and-delete, both in the same C loop. The difference
+/// is the cost of a fencing token.
 struct FencingWorkload {
     static let name = "fencing"
 
@@ -15,7 +15,7 @@ struct FencingWorkload {
         return outcome
     }
 
-    /// One pair after the other.
+    /// Runs one pair at a time, without batching.
     private static func pairs(
         _ context: Context, _ servers: Servers, _ library: OpenedLibrary
     ) async throws -> [ResultRow] {

@@ -1,7 +1,7 @@
-/// What a server takes for an acquire and for a release, in microseconds.
+/// A server's time for an acquire and for a release, in microseconds.
 ///
-/// Both are scripts, and `INFO commandstats` has one figure for all scripts. So a workload's commands are sent once more after it, as
-/// many at once, but first all acquires and then all releases, with a look at the servers' counters in between.
+/// Both are scripts, and `INFO commandstats` has one figure for all scripts. So a workload's commands are replayed
+/// afterwards at the same depth: first all acquires and then all releases, with a reading of the counters in between.
 struct HalfTimes: Sendable, Equatable, Codable {
     var acquire: Double
     var release: Double
@@ -9,13 +9,13 @@ struct HalfTimes: Sendable, Equatable, Codable {
 
 extension HalfTimes {
     /// - Parameters:
-    ///   - depth: how many are sent at once.
-    ///   - prefix: of names that nobody else uses.
-    /// - Throws: when a lock was refused, or somebody else sent the same commands: the server counts them all together.
+    ///   - depth: how many commands are sent at once.
+    ///   - prefix: a prefix for lock names that nobody else uses.
+    /// - Throws: if a lock was refused, or if another client sent the same commands, which the server would count too.
     init(
         of commands: [LockCommands], on nodes: [Endpoint], depth: Int, rounds: Int, prefix: String
     ) async throws {
-        // Each under a name of its own, and few enough that the first is not over before the last is taken.
+        // Each lock has its own name. There are few enough that the first does not expire before the last is taken.
         let locks = depth * max(10, 64 / depth)
         let watchers = try nodes.map { try RawConnection($0) }
         let halves = try [RawContender.Half.acquire, .release].map { half in
@@ -26,7 +26,7 @@ extension HalfTimes {
         }
         let verbs = [commands[0].acquire.verb, commands[0].release.verb]
         var microseconds = [0, 0]
-        // The first round makes the keys, and does not count.
+        // The first round creates the keys, and does not count.
         for round in 0...rounds {
             for index in halves.indices {
                 let before = try watchers.map { try ServerStats($0) }
@@ -44,7 +44,8 @@ extension HalfTimes {
         (acquire, release) = (Double(microseconds[0]) / calls, Double(microseconds[1]) / calls)
     }
 
-    /// Of the library's commands, and of those that other libraries send; `nil`, with a note, where they cannot be had.
+    /// Measures the library's commands and those of other libraries. Returns `nil`s if the servers are shared, or with
+    /// a note if the measurement fails.
     static func both(
         _ context: Context, _ library: OpenedLibrary, on nodes: [Endpoint], depth: Int, in workload: String
     ) async -> (ours: HalfTimes?, plain: HalfTimes?) {

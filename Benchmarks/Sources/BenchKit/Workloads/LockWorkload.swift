@@ -1,4 +1,4 @@
-/// So many tasks take and release locks, each under a name of its own: `withLock` beside two loops in C.
+/// Tasks acquire and release locks, each with its own name. Compares `withLock` with two C loops.
 struct LockWorkload: Sendable {
     var name: String
     var title: String
@@ -21,7 +21,7 @@ struct LockWorkload: Sendable {
         ) { try await run($0) }
     }
 
-    /// Nothing when there are not enough nodes, or none can be pinned.
+    /// Returns no rows if there are too few nodes, or if pinning is needed but impossible.
     private func run(_ context: Context) async throws -> Outcome {
         let found = nodes == 1 ? context.servers(1, for: name) : context.quorum(for: name)
         guard let servers = found else { return Outcome() }
@@ -53,7 +53,7 @@ struct LockWorkload: Sendable {
         return rows.compared(all, in: context)
     }
 
-    /// Round by round, with whichever other library was the fastest in it; `nil` when there are none.
+    /// Compares each round with the fastest other library in that round. Returns `nil` if there are no other libraries.
     static func ratio(of samples: [Sample], toBestOf peers: [[Sample]]) -> Spread? {
         let best = samples.indices.map { round in peers.map { $0[round].perSecond }.max() ?? 0 }
         return Spread.ratio(of: samples.map(\.perSecond), to: best)
@@ -70,7 +70,7 @@ struct LockWorkload: Sendable {
                 }
             ]
         }
-        // Both in the same program, and neither in this process: they differ in nothing but the library.
+        // Both builds run the same program in a child process, so that only the library differs.
         var result: [any Contender] = []
         for (index, build) in context.options.builds.enumerated() {
             let verbs = context.options.verbs(ofBuild: index, ours: library.contestVerbs)
@@ -95,7 +95,7 @@ struct LockWorkload: Sendable {
         return result
     }
 
-    /// Loads the release script that other libraries use, and answers the commands of each node.
+    /// Loads the release script that other libraries use, and returns the commands for each node.
     static func plainCommands(on endpoints: [Endpoint]) throws -> [LockCommands] {
         try endpoints.map { endpoint in
             let digest = try RawConnection(endpoint).query(["SCRIPT", "LOAD", LockCommands.plainReleaseScript])

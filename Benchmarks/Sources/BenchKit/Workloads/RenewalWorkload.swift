@@ -1,7 +1,7 @@
 import CRawRedis
 import RedisLocks
 
-/// One process holds many leases and does nothing else than to renew them.
+/// One process holds many leases, and does nothing but renew them.
 struct RenewalWorkload {
     static let name = "renewal"
 
@@ -13,7 +13,7 @@ struct RenewalWorkload {
         return try await OpenedLibrary.with(servers) { library in
             context.progress.step(Self.name, "taking \(count) leases")
             let leases = try await Self.acquire(count, library.locks, prefix: "\(context.mark):renewal:", ttl: ttl)
-            // Every lease is renewed once before it counts.
+            // Wait until every lease has been renewed once before measuring.
             context.progress.step(Self.name, "letting the renewals settle")
             try await Task.sleep(for: ttl / 3)
             context.progress.step(Self.name, "renewing \(count) leases")
@@ -27,8 +27,8 @@ struct RenewalWorkload {
         }
     }
 
-    /// By many tasks at once, and as fast as it goes: the renewals of leases that were taken together are the hardest to
-    /// spread.
+    /// Acquires with many tasks as fast as possible, because the renewals of leases that were taken together are the
+    /// hardest to spread.
     static func acquire(_ count: Int, _ locks: RedisLocks, prefix: String, ttl: Duration) async throws -> [Lease] {
         try await withThrowingTaskGroup(of: [Lease].self) { group in
             for worker in 0..<64 {
@@ -55,7 +55,7 @@ struct RenewalWorkload {
         }
     }
 
-    /// Looks at the server twice a second: how evenly the renewals come.
+    /// Reads the server's counters twice a second, to see how evenly the renewals arrive.
     private static func measure(
         _ context: Context, seconds: Double, servers: Servers, verbs: Set<String>
     ) async throws -> ResultRow {
@@ -80,7 +80,7 @@ struct RenewalWorkload {
         row.serverMicrosecondsPerOp = Double(total.microseconds(verbs)) / max(renewals, 1)
         row.extra["renewals_per_s"] = renewals / elapsed
         if let all = total.reads, !context.company.isReading {
-            // Our own looks are reads, too.
+            // Our own INFO commands count as reads too.
             let reads = max(Double(all - looks.count), 1)
             row.readsPerOp = reads / max(renewals, 1)
             row.extra["renewals_per_read"] = renewals / reads

@@ -1,17 +1,17 @@
-/// Runs contenders in turn, round after round, so that whatever the machine does meanwhile hits all of them alike.
+/// Runs contenders in turn, round after round, so that other load on the machine affects all of them equally.
 struct Rounds {
     var rounds: Int
     var seconds: Double
-    /// For how long one runs before the next does, if that is less than a round.
+    /// How long one contender runs before the next, if that is less than a round.
     var longestTurn = Double.infinity
-    /// One connection to each node, to read its counters; none where they count what others do, too.
+    /// One connection to each node, to read its counters. Empty if the counters include other clients' locks.
     var watchers: [RawConnection]
     /// Whether all reads are the contender's.
     var countsReads: Bool
 }
 
 extension Rounds {
-    /// As many rounds as the run was asked for, and as long, unless a workload has its own.
+    /// Uses the run's number and length of rounds, unless the workload overrides them.
     init(_ context: Context, on servers: Servers, rounds: Int? = nil, seconds: Double? = nil) throws {
         self.rounds = rounds ?? context.options.rounds
         self.seconds = seconds ?? context.options.seconds
@@ -19,15 +19,16 @@ extension Rounds {
         watchers = context.areServersShared ? [] : try servers.endpoints.map { try RawConnection($0) }
     }
 
-    /// For lone workers. Their speed is that at which cores wake up, and on a shared host that changes within a second. Many workers
-    /// need long turns: they take milliseconds to begin and to end. So do servers that may be far away.
+    /// Short turns suit a single worker. Its speed depends on how fast cores wake up, which changes within a second on
+    /// a shared host. Many workers need long turns, because they take milliseconds to start and stop. Servers that may
+    /// be far away need long turns too.
     func inShortTurns() -> Rounds {
         var rounds = self
         rounds.longestTurn = 0.05
         return rounds
     }
 
-    /// A sample for each contender and round. The contenders are closed afterwards.
+    /// Returns a sample for each contender and round, and closes the contenders.
     func run(_ contenders: [any Contender], progress: (String) -> Void) async throws -> [[Sample]] {
         defer { for contender in contenders { contender.close() } }
         for contender in contenders {
@@ -39,8 +40,8 @@ extension Rounds {
             let all = try await self.round(of: contenders) { progress("round \(round) of \(rounds), \($0)") }
             for (index, sample) in all.enumerated() { samples[index].append(sample) }
         }
-        // To ask the servers for their counters changes what a short turn behind it measures: the cost of fencing on five nodes came
-        // out 0.06 higher. So they count further turns, which are not timed.
+        // Reading the servers' counters distorts the next short turn: it adds 0.06 to the cost of fencing on five
+        // nodes. So the counters are read in extra turns, which are not timed.
         for turn in 0..<(watchers.isEmpty ? 0 : Self.countedTurns) {
             for index in contenders.indices.shuffled() where isDivided(contenders[index]) {
                 progress("counting, \(contenders[index].name)")
@@ -53,7 +54,7 @@ extension Rounds {
 
     static let countedTurns = 10
 
-    /// Of each round.
+    /// The number of turns in each round.
     private var turns: Int { max(Int((seconds / longestTurn).rounded()), 1) }
 
     private func isDivided(_ contender: any Contender) -> Bool { turns > 1 && contender.takesShortTurns }
@@ -61,10 +62,10 @@ extension Rounds {
     private func round(of contenders: [any Contender], progress: (String) -> Void) async throws -> [Sample] {
         var samples = contenders.map { _ in Sample() }
         for turn in 0..<turns {
-            // Nobody always comes behind the same other, and finds the cores as that one has left them.
+            // Shuffle, so that no contender always inherits the state of the cores from the same predecessor.
             for index in turn == 0 ? Array(contenders.indices) : contenders.indices.shuffled() {
                 let contender = contenders[index]
-                // Otherwise it has the whole round's time at once, in the middle of the others' turns.
+                // A contender without short turns runs for the whole round at once, halfway through the turns.
                 guard isDivided(contender) || turn == turns / 2 else { continue }
                 progress(contender.name)
                 let sample =
@@ -77,7 +78,7 @@ extension Rounds {
         return samples
     }
 
-    /// A turn, with what the servers have done in it.
+    /// Runs one turn, and records the servers' counters for it.
     private func count(_ contender: any Contender, for seconds: Double) async throws -> Sample {
         let before = try watchers.map { try ServerStats($0) }
         var sample = try await contender.run(seconds: seconds)
@@ -90,7 +91,7 @@ extension Rounds {
 }
 
 extension [ResultRow] {
-    /// With `--against`, the first row is ours and the second that of the other commit: notes their ratio, round by round.
+    /// With `--against`, the first row is ours and the second is the other commit's. Adds their ratio, round by round.
     func compared(_ samples: [[Sample]], in context: Context) -> [ResultRow] {
         guard context.options.isComparison else { return self }
         var rows = self
@@ -107,7 +108,7 @@ extension ResultRow {
         p999 = sample.microseconds(percentile: 99.9)
     }
 
-    /// Sums up the rounds of a contender beside those of the baselines in the same rounds.
+    /// Summarizes a contender's rounds, and compares them with the same rounds of the baselines.
     static func of(
         _ contender: any Contender, in workload: String, nodes: Int, workers: Int, samples: [Sample], raw: [Sample]?,
         plain: [Sample]?

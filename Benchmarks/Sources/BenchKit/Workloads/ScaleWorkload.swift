@@ -9,7 +9,7 @@ struct ScaleWorkload {
 
     init(_ context: Context) {
         self.context = context
-        // One longer run for each point: what is looked for is a shape.
+        // Each point gets one longer run, because only the shape of the curve matters.
         seconds = context.options.isQuick ? context.options.seconds : context.options.seconds * 2
     }
 
@@ -66,7 +66,7 @@ struct ScaleWorkload {
         }
     }
 
-    /// Clients with connections of their own, as processes have, that all want one name.
+    /// Clients that compete for one name. Like processes, each has its own connections.
     private func clients() async throws -> [ResultRow] {
         guard let servers = context.servers(1, for: Self.name) else { return [] }
         let counts = context.options.isQuick ? [1, 2] : [1, 2, 4, 8, 16]
@@ -94,7 +94,7 @@ struct ScaleWorkload {
 
     // MARK: Names
 
-    /// What a lock costs while the same client holds so many names. Their renewals are not due yet: `renewal` measures those.
+    /// Measures a lock's cost while the same client holds many names. No renewals are due: `renewal` measures those.
     private func names() async throws -> [ResultRow] {
         guard let servers = context.servers(1, for: Self.name) else { return [] }
         let counts = context.options.isQuick ? [1, 1000] : [1, 10, 100, 1000, 10_000, 100_000]
@@ -108,7 +108,8 @@ struct ScaleWorkload {
         }
     }
 
-    /// As many workers at every point. They take as many other names in turn, and one each at least.
+    /// Every point has the same number of workers. They cycle through `count` further names, and at least one per
+    /// worker.
     private func measure(_ library: OpenedLibrary, holding count: Int, _ servers: Servers) async throws -> ResultRow {
         let (workers, prefix) = (64, "\(context.mark):names:\(count):")
         let watcher = try RawConnection(servers.endpoints[0])
@@ -121,13 +122,13 @@ struct ScaleWorkload {
             },
             "library, \(count) name(s)", nodes: 1, workers: workers, servers)
         try await RenewalWorkload.release(held)
-        // Below that the allocator's own steps are what is seen.
+        // With fewer names, the allocator's granularity dominates the figure.
         if count >= 10_000 { row.extra["server_bytes_per_name"] = grown / Double(count) }
         return row
     }
 
-    /// Each worker takes the names that are its own in turn: the one with its number, and every one `workers` further on. There
-    /// is one for each at least.
+    /// Each worker cycles through its own names: `worker`, `worker + workers`, and so on. `names` must be at least
+    /// `workers`.
     static func name(of worker: Int, in turn: Int, workers: Int, names: Int) -> Int {
         let own = (names - worker + workers - 1) / workers
         return worker + turn % own * workers
@@ -147,7 +148,7 @@ struct ScaleWorkload {
     }
 }
 
-/// Several contenders at the same time, as one.
+/// Runs several contenders concurrently, and reports them as one.
 private final class Together: Contender {
     let name = "library"
     let verbs: Set<String>
@@ -165,7 +166,7 @@ private final class Together: Contender {
         }
         var sample = Sample.merged(parts)
         sample.byWorker = parts.map(\.operations)
-        // They ran side by side, and each has counted the whole process.
+        // They ran concurrently, and each has measured the whole process.
         sample.seconds = parts.map(\.seconds).max() ?? 0
         sample.clientMicroseconds = parts.map(\.clientMicroseconds).max() ?? 0
         return sample

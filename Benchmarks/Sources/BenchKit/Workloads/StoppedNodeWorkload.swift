@@ -2,13 +2,13 @@ import CRawRedis
 import Histogram
 import RedisLocks
 
-/// The same stream of requests with all five nodes up, and with one that was sent SIGSTOP: its connection is
-/// there, and nobody answers.
+/// Sends the same stream of requests with all five nodes up, and with one node stopped by SIGSTOP. That node's
+/// connection stays open, but it does not answer.
 struct StoppedNodeWorkload {
     static let name = "stopped-node"
     /// Requests a second.
     private static let rate = 100.0
-    /// The client replaces a connection that was silent for 2 s: that, too, is to be measured.
+    /// The client replaces a connection that was silent for 2 s, and the measurement should include that.
     private static let leastSeconds = 3.0
 
     func run(_ context: Context) async throws -> Outcome {
@@ -32,7 +32,7 @@ struct StoppedNodeWorkload {
                 defer { try? servers.resume(4) }
                 stopped.append(await stream.run(seconds: seconds))
                 try servers.resume(4)
-                // What it had missed is still in its socket.
+                // Let the node work through the requests that have queued in its socket.
                 try await Task.sleep(for: .milliseconds(500))
             }
             return Outcome(rows: [
@@ -51,7 +51,7 @@ struct StoppedNodeWorkload {
         row.firstError = all.firstError
         if let up = up.map(Sample.merged) {
             for percentile in [50.0, 99.0] {
-                // Of all rounds together: the median of the rounds would leave out the one in which it took long.
+                // Merge all rounds, because the median of the rounds would hide a slow one.
                 let figures = [all, up].map { [$0.microseconds(percentile: percentile)].compactMap { $0 } }
                 let name = "p\(Int(percentile))_ratio"
                 row.extra[name] = Spread.ratio(of: figures[0], to: figures[1])?.median
@@ -61,10 +61,10 @@ struct StoppedNodeWorkload {
     }
 }
 
-/// Requests that come at a pace of their own, whether or not the earlier ones were answered.
+/// Sends requests at a fixed rate, whether or not the earlier ones were answered.
 ///
-/// So a slow answer delays none of the following ones out of the statistics (coordinated omission): each request's time
-/// counts from when it was due.
+/// Each latency counts from when the request was due, so a slow answer cannot hide the delay of later requests
+/// (coordinated omission).
 struct RequestStream: Sendable {
     var locks: RedisLocks
     var prefix: String

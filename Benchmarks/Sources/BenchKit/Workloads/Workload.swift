@@ -2,19 +2,19 @@
 struct Workload: Sendable {
     var name: String
     let title: String
-    /// How many servers it wants; it leaves out what it cannot do with fewer.
+    /// The number of servers that it needs. With fewer, it skips the parts that it cannot run.
     let nodes: Int
-    /// Whether it runs when nothing is asked for in particular.
+    /// Whether it runs without `--only`.
     var isDefault = true
-    /// Whether it does to the servers what may only be done to our own.
+    /// Whether it stops, pins or delays servers, and so needs private ones.
     var isPrivateOnly = false
     /// Whether it can run the library of another commit, too.
     var isComparable = false
-    /// What is added to its round trips, one run for each, unless others are asked for.
+    /// The default delays to add to its round trips, with one run for each.
     var delays: [Duration] = [.zero]
     let run: @Sendable (Context) async throws -> Outcome
 
-    /// All there are, in the order of the reports.
+    /// All workloads, in the order of the reports.
     static let all: [Workload] =
         LockWorkload.all.map(\.workload) + [ContentionWorkload.workload] + ContestWorkload.all.map(\.workload) + [
             Workload(name: RenewalWorkload.name, title: "Renewing many leases", nodes: 1) {
@@ -46,7 +46,8 @@ struct Workload: Sendable {
         "w2": "skewed-demand", "w3": "seat-map", "w4": "carts", "w5": "stays", "w6": "lifecycle", "w8": "waiting-line",
     ]
 
-    /// What is run when these names are asked for. Each has the name that was used: scripts look for that in the report.
+    /// Returns the workloads with these names. Each keeps the name that was given, because scripts look for it in the
+    /// report.
     static func selected(_ names: [String]) -> [Workload] {
         if names.isEmpty { return all.filter(\.isDefault) }
         return all.compactMap { workload in

@@ -15,7 +15,7 @@ typedef struct relay_route {
 // Listens on a free port, and fills in `listener` and `port`. 0, or -1 with errno.
 int relay_listen(relay_route *route);
 
-// Relays all routes on this thread, with `delay_ns` in each direction. Returns only when it fails, with errno.
+// Relays all routes on this thread, with `delay_ns` in each direction. Returns only when it fails, with errno set.
 void relay_run(const relay_route *routes, int count, uint64_t delay_ns);
 
 #endif

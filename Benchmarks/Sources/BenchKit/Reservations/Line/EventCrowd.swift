@@ -6,12 +6,11 @@ import Foundation
     import Glibc
 #endif
 
-/// So many who line up for the same and listen to how the line moves: a connection each, all on one thread, so that what is
-/// measured is the service and not us.
+/// Many buyers that join the waiting line for one item and listen to its events. Each has a connection, but all run on
+/// one thread, so that the service is measured and not the harness.
 ///
 /// All calls block.
 final class EventCrowd {
-    /// One who waits.
     private struct Waiter {
         enum State { case idle, lining, accepted, listening, standing, decided, failed }
 
@@ -22,10 +21,10 @@ final class EventCrowd {
         var events = EventReader()
     }
 
-    /// What a waiter was told in the end.
+    /// The final answer that a waiter received.
     struct Decision: Sendable, Equatable {
         var id: String
-        /// From the decision, by the store's clock on this machine, to its arrival here.
+        /// The time from the decision, by the store's clock on this machine, to its arrival here.
         var lag: Duration
     }
 
@@ -33,9 +32,9 @@ final class EventCrowd {
     private let item: String
     private var waiters: [Waiter] = []
     private(set) var decisions: [Decision] = []
-    /// Why waiters failed: each reason once.
+    /// The distinct reasons why waiters failed.
     private(set) var complaints: Set<String> = []
-    /// How often somebody was told where he stands.
+    /// The number of position updates that the waiters received.
     private(set) var standings = 0
 
     init(port: UInt16, item: String) {
@@ -46,19 +45,18 @@ final class EventCrowd {
         for waiter in waiters { waiter.connection.close() }
     }
 
-    /// A caller's secret as the service makes them; it stores none.
+    /// Returns a caller's secret in the service's format. The service stores no secrets, so any such value works.
     static func makeToken() -> String {
         let bytes = Data((0..<32).map { _ in UInt8.random(in: 0...255) })
         let text = bytes.base64EncodedString().filter { $0 != "=" }
         return "byr_" + String(text.map { $0 == "+" ? "-" : $0 == "/" ? "_" : $0 })
     }
 
-    /// Connects them all.
     func connect(_ count: Int) throws {
         for _ in 0..<count { waiters.append(Waiter(connection: try LoopbackConnection(port))) }
     }
 
-    /// All ask for one. Returns when all were told that they wait.
+    /// Requests one unit for each waiter. Returns when all requests have been queued.
     func lineUp(within limit: Duration) throws {
         let body = #"{"lines":[{"item":"\#(item)","quantity":1}]}"#
         for index in waiters.indices {
@@ -69,7 +67,7 @@ final class EventCrowd {
         try pump(until: .accepted, within: limit)
     }
 
-    /// All listen. Returns when all were told where they stand.
+    /// Opens each waiter's event stream. Returns when all have received their position.
     func listen(within limit: Duration) throws {
         for index in waiters.indices where waiters[index].state == .accepted {
             waiters[index].state = .listening
@@ -79,10 +77,10 @@ final class EventCrowd {
         try pump(until: .standing, within: limit)
     }
 
-    /// Returns when all were told what became of them, or when the time is up.
+    /// Returns when all waiters have received their decision, or when the time is up.
     func hear(within limit: Duration) throws { try pump(until: .decided, within: limit) }
 
-    /// Reads whatever comes until nobody has less than this state, or the time is up.
+    /// Reads from the connections until all waiters have reached the state `wanted`, or the time is up.
     private func pump(until wanted: Waiter.State, within limit: Duration) throws {
         let deadline = ContinuousClock.now + limit
         while ContinuousClock.now < deadline {
@@ -140,7 +138,7 @@ final class EventCrowd {
         complaints.insert(why)
     }
 
-    /// `nil` for anything but a hold.
+    /// Returns `nil` unless the decision is a hold.
     static func decision(in data: String, at now: Date) -> Decision? {
         struct Decided: Decodable {
             struct Hold: Decodable {

@@ -1,25 +1,25 @@
-/// Reads one answer of HTTP/1.1 after the other from what a connection gives, in whatever pieces it comes.
+/// Parses consecutive HTTP/1.1 responses from a connection's bytes, however they are split.
 struct HTTPReader: Sendable {
-    /// Of the answer that has begun; `nil` before its first line is there.
+    /// The status of the current response, or `nil` until its head has arrived.
     private(set) var status: Int?
-    /// What has come of its body so far.
+    /// The part of the body that has arrived so far.
     private(set) var body: [UInt8] = []
-    /// Whether all of it has come.
+    /// Whether the whole response has arrived.
     private(set) var isComplete = false
-    /// What is no HTTP; nothing is read after that.
+    /// Whether the input is not valid HTTP. Nothing more is parsed after that.
     private(set) var isBroken = false
 
     private enum Framing {
         case head
         case length(Int)
-        /// What is left of the chunk under way; `nil` between two.
+        /// The bytes that remain of the current chunk, or `nil` between chunks.
         case chunks(Int?)
     }
 
     private var framing = Framing.head
     private var pending: [UInt8] = []
 
-    /// For the next answer on the same connection.
+    /// Prepares for the next response on the same connection.
     mutating func reset() {
         (status, body, isComplete, framing) = (nil, [], false, .head)
     }
@@ -35,7 +35,7 @@ struct HTTPReader: Sendable {
         return body
     }
 
-    /// Whether there was enough for a step.
+    /// Parses one step, and returns whether there was enough input for it.
     private mutating func advance() -> Bool {
         switch framing {
         case .head: readHead()
@@ -52,7 +52,7 @@ struct HTTPReader: Sendable {
         pending.removeFirst(count)
         framing = next(rest - count)
         if case .length(0) = framing { isComplete = true }
-        // The line end behind a chunk is read before the next one's size.
+        // The line end after a chunk is consumed with the next chunk's size.
         if case .chunks(0?) = framing { framing = .chunks(nil) }
         return true
     }
@@ -103,7 +103,7 @@ struct HTTPReader: Sendable {
     }
 }
 
-/// Events of a stream (`text/event-stream`), in whatever pieces they come.
+/// Parses the events of a `text/event-stream`, however its bytes are split.
 struct EventReader: Sendable {
     struct Event: Sendable, Equatable {
         var name = "message"
@@ -112,7 +112,7 @@ struct EventReader: Sendable {
 
     private var pending: [UInt8] = []
 
-    /// What has become whole. Comments and fields that are not asked for here are left out.
+    /// Returns the events that are now complete. Ignores comments, and fields other than `event` and `data`.
     mutating func feed(_ bytes: [UInt8]) -> [Event] {
         pending += bytes
         var events: [Event] = []

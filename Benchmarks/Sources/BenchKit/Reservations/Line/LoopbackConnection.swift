@@ -55,7 +55,7 @@ struct LoopbackConnection: Sendable {
         guard sent == bytes.count else { throw BenchmarkError("The service does not read what it is sent.") }
     }
 
-    /// What is there; waits for something. `nil` when the other side has closed.
+    /// Blocks until bytes are available, and returns them. Returns `nil` when the peer has closed the connection.
     func read() -> [UInt8]? {
         var buffer = [UInt8](repeating: 0, count: 16_384)
         while true {

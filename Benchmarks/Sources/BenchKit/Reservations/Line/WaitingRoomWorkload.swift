@@ -2,10 +2,10 @@ import Foundation
 import RedisLocks
 import TestSupport
 
-/// How long it takes until everybody in a line knows what was decided, and what a waiter costs.
+/// Measures how long it takes until all buyers in a waiting line know their decision, and what each waiter costs.
 ///
-/// Two processes of the example service on one SQLite file: at one of them everybody waits, the other one decides. It is started
-/// when all are there, so that the line moves as fast as it can.
+/// Two processes of the example service share one SQLite file. All buyers wait at the first, and the second decides.
+/// The second starts only after all buyers have joined, so that the line moves at full speed.
 struct WaitingRoomWorkload: Sendable {
     static let name = "waiting-line"
     static let workload = Workload(
@@ -15,7 +15,6 @@ struct WaitingRoomWorkload: Sendable {
     let waiters: Int
     private static let item = "drop-queued"
 
-    /// What came of a run.
     private struct Result: Sendable {
         var decisions: [EventCrowd.Decision] = []
         var complaints: Set<String> = []
@@ -82,7 +81,7 @@ struct WaitingRoomWorkload: Sendable {
         faults.findings = result.complaints.sorted().prefix(3).map { String($0) }
         var row = ResultRow.of(
             [tally], in: Self.name, impl: "sqlite queued, \(waiters) listeners", workers: waiters, faults: faults)
-        // The time in which the owner starts is in it: no speed.
+        // The time includes the owner's startup, so a throughput would be meaningless.
         row.opsPerSecond = nil
         row.clientMicrosecondsPerOp = nil
         row.extra["fan_out_lag_p99_ms"] = row.p99.map { $0 / 1000 }
@@ -92,12 +91,12 @@ struct WaitingRoomWorkload: Sendable {
     }
 }
 
-/// A process of the example service at a free port, which goes with this one.
+/// A process of the example service on a free port. It ends when this process does.
 final class ServiceProgram: Sendable {
     let port: UInt16
     private let supervisor: ProcessSupervisor
 
-    /// Returns when it listens. Blocks.
+    /// Blocks until the service listens.
     init(_ program: String, _ arguments: [String]) throws {
         supervisor = try ProcessSupervisor(folder: try makeTemporaryDirectory("service"))
         do {
@@ -124,14 +123,14 @@ final class ServiceProgram: Sendable {
 
     func end() { supervisor.close() }
 
-    /// What it has in memory; `nil` where the system does not tell.
+    /// The process's resident memory, or `nil` if the system does not report it.
     var residentBytes: Int? {
         let status = try? String(contentsOfFile: "/proc/\(supervisor.child)/status", encoding: .utf8)
         let line = status?.split(separator: "\n").first { $0.hasPrefix("VmRSS:") }
         return line?.split(separator: " ").compactMap { Int($0) }.first.map { $0 * 1024 }
     }
 
-    /// As an operator does it.
+    /// Adds stock through the operator's API.
     func addUnits(_ count: Int, of item: String, token: String) throws {
         let connection = try LoopbackConnection(port)
         defer { connection.close() }

@@ -9,7 +9,7 @@ import ReservationsSQLite
 alarm(300)
 
 let node = ProcessInfo.processInfo.environment["REDISLOCK_NODES"] ?? ""
-// It runs at low priority, beside other tests.
+// The timeouts are long because this program runs at low priority, alongside other tests.
 var patient = RedisLocks.Configuration()
 (patient.ttl, patient.nodeTimeout, patient.connectTimeout) = (.seconds(60), .seconds(15), .seconds(20))
 let locks = try RedisLocks(.node(node), configuration: patient)

@@ -1,12 +1,14 @@
--- Admission: which claims get their units. Single calls, batches and waiting lines all decide here.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Admission decides which claims get their units. Single calls, batches and waiting lines all use these functions.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 --
--- A batch is two groups of parallel arrays. One has an element for each member: ids, holders, ttls, totals, limits, firsts and
--- lasts. The other has an element for each line: kinds, items, labels, nights, quantities and versions. Member m wants the lines
--- firsts[m] to lasts[m], and members with equal carts share them. `outcomes` has NULL for each member that is not decided yet.
+-- A batch is two groups of parallel arrays. One group has an element for each member (a claim in the batch): ids,
+-- holders, ttls, totals, limits, firsts and lasts. The other has an element for each line: kinds, items, labels,
+-- nights, quantities and versions. Member m requests the lines firsts[m] to lasts[m], and members with equal carts
+-- share their lines. `outcomes` is NULL for each member that is not decided yet.
 
--- The rule: why a cart cannot be held as the rows stand, in the order of the store's contract. The reasons are the holder's
--- limit, a stale fence, a version that has changed, shortages, and a window of sale. NULL when there is none. Reads only.
+-- Returns the reason why a cart cannot be held now, or NULL if there is none. Writes nothing. The reasons are checked
+-- in the order of the store's contract: the holder's limit, a stale fence, a changed version, shortages, and the window
+-- of sale.
 CREATE OR REPLACE FUNCTION claim_refusal(
     p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_limit bigint, p_token bigint, p_versions bigint[],
@@ -62,8 +64,9 @@ BEGIN
 END
 $$;
 
--- Reads each line's bucket without a lock: its id, or NULL if there is none, and whether the line can be held as it stands.
--- An allowance is how many units the item's terms allow a buyer who has none. It is NULL for an item without terms.
+-- Reads each line's bucket without locking it. Returns its id (NULL if it does not exist), whether the line can be held
+-- now, and the allowance. That is the number of units that the item's terms allow a buyer who has none yet, or NULL for
+-- an item without terms.
 CREATE OR REPLACE FUNCTION look_up_lines(
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[], p_token bigint, p_versions bigint[],
     OUT buckets bigint[], OUT is_possible boolean[], OUT allowances bigint[]
@@ -82,8 +85,9 @@ BEGIN
 END
 $$;
 
--- Takes the locks under which holders' holds and units are counted, and returns the holders that it did not get. A batch that
--- does not wait leaves those out, so that one holder who is busy elsewhere delays nobody else.
+-- Takes the advisory locks under which the holders' holds and units are counted, and returns the holders that it could
+-- not lock. A batch that does not wait leaves those out, so that a holder locked by another transaction delays nobody
+-- else.
 CREATE OR REPLACE FUNCTION lock_holders(p_holders text[], p_waits boolean) RETURNS text[] LANGUAGE plpgsql AS $$
 DECLARE
     holder text;
@@ -105,9 +109,10 @@ BEGIN
 END
 $$;
 
--- Locks what the undecided members need: first holders, then buckets in the order of their ids. A member whose holder or
--- bucket was skipped gets the outcome 'again' here, because `admit` would take a neighbour for that bucket. The other
--- results have an element for each locked bucket. FOR NO KEY UPDATE is the lock that an UPDATE takes.
+-- Locks the holders of the undecided members, and then their buckets in id order. A member whose holder or bucket was
+-- skipped gets the outcome 'again' here, because the binary search in `admit` would mistake a neighbouring bucket for
+-- the skipped one. The other results have an element for each locked bucket. FOR NO KEY UPDATE is the lock that an
+-- UPDATE takes.
 CREATE OR REPLACE FUNCTION lock_members(
     p_holders text[], p_limits bigint[], p_firsts int[], p_lasts int[], p_buckets bigint[], p_is_restricted boolean,
     p_waits boolean, INOUT outcomes text[], OUT ids bigint[], OUT free bigint[], OUT fences bigint[], OUT versions bigint[]
@@ -153,8 +158,9 @@ BEGIN
 END
 $$;
 
--- What the store knows of each member: how many live holds its holder has, whether the holder has bought anything (only where
--- items have terms), and whether a reservation with its id exists. `live_holds` explains how the holds are read.
+-- Returns for each member how many live holds its holder has, whether the holder has bought anything (checked only if
+-- items have terms), and whether a reservation with its id exists. `live_holds` explains the form of the query for
+-- holds.
 CREATE OR REPLACE FUNCTION member_facts(
     p_ids uuid[], p_holders text[], p_is_restricted boolean, p_moment timestamptz,
     OUT holds bigint[], OUT has_bought boolean[], OUT is_known boolean[]
@@ -171,9 +177,10 @@ BEGIN
 END
 $$;
 
--- Decides the undecided members in their order, and writes the holds. The caller has locked their requests.
--- Counters in memory grant the members that plainly fit, and those are written together. Any other member is put to the rule.
--- If the rule would miss a grant that is not written yet, the grants are written first: a refusal has the numbers of its turn.
+-- Decides the undecided members in order, and writes the holds. The caller has locked their requests.
+-- Members that clearly fit are granted from counters in memory, and written together. Any other member is checked by
+-- `claim_refusal`. If that check depends on grants that are not written yet, they are written first, so that a refusal
+-- reports the counts as they were at the member's turn.
 CREATE OR REPLACE FUNCTION admit(
     p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[], p_versions bigint[],
@@ -185,15 +192,15 @@ DECLARE
     locked record;
     facts record;
     verdict record;
-    -- For each locked bucket: the free units, and those of them that were free when the grants were last written.
+    -- For each locked bucket: its free units now, and its free units when the grants were last written.
     free bigint[];
     free_as_written bigint[];
-    -- For each holder, at the index of its first member: its live holds, and its latest grant.
+    -- For each holder, at the index of its first member: the number of its live holds, and its last granted member.
     holds bigint[];
     latest_grants int[] := '{}';
-    -- The members that are granted, and not written yet.
+    -- The members that are granted but not written yet.
     unwritten int[] := '{}';
-    -- For each cart, at the index of its first line: the shortages that all holders without a hold are told.
+    -- For each cart, at the index of its first line: the shortages to report to every holder that has no hold.
     common_answers text[] := '{}';
     holder int;
     bucket int;
@@ -237,7 +244,7 @@ BEGIN
             allowance := least(allowance, p_allowances[line]);
         END LOOP;
         fits := fits AND is_current AND NOT is_outside_window;
-        -- Terms cannot refuse a buyer who has nothing, and wants no more than they allow.
+        -- An item's terms cannot refuse a buyer who has no holds or purchases and stays within the allowance.
         IF NOT fits OR allowance IS NOT NULL AND (units > allowance OR holds[holder] > 0 OR facts.has_bought[m]) THEN
             IF must_write THEN
                 PERFORM write_holds(
@@ -253,7 +260,7 @@ BEGIN
                 answers[m] := common_answers[a];
                 CONTINUE;
             ELSE
-                -- A version that only this batch has changed is no conflict.
+                -- A version that only this batch has changed is not a conflict.
                 verdict := claim_refusal(
                     p_ids[m], p_holders[m], p_kinds[a:z], p_items[a:z], p_labels[a:z], p_nights[a:z], p_quantities[a:z],
                     p_limits[m], p_token, CASE WHEN NOT is_current THEN p_versions[a:z] END);
@@ -262,7 +269,7 @@ BEGIN
             outcomes[m] := verdict.outcome;
             answers[m] := verdict.answer;
             IF outcomes[m] IS NULL AND (NOT is_current OR array_position(p_buckets[a:z], NULL) IS NOT NULL) THEN
-                -- A bucket was made just now, and is not locked.
+                -- One of the buckets was created after the lookup, so it is not locked.
                 outcomes[m] := 'again';
             ELSIF outcomes[m] IS NULL AND (allowance IS NOT NULL OR is_outside_window) THEN
                 answers[m] := restriction(p_holders[m], p_buckets[a:z], p_quantities[a:z], moment);

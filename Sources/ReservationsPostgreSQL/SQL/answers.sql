@@ -1,19 +1,22 @@
--- What the other functions answer.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
--- Functions that every sale calls are in PL/pgSQL, which keeps its plans. In LANGUAGE sql they are planned in each transaction.
+-- Helpers that build the results of the other functions.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
+-- Functions that every sale calls are in PL/pgSQL, which caches its plans. LANGUAGE sql functions are planned again in
+-- each transaction.
 
--- Microseconds since 1970, which a client turns into a date without rounding. STABLE as what it calls: else it is not inlined.
+-- Microseconds since 1970, which a client converts to a date without rounding. The function is STABLE like the one that
+-- it calls, because it would not be inlined otherwise.
 CREATE OR REPLACE FUNCTION micros(t timestamptz) RETURNS bigint LANGUAGE sql STABLE AS $$
     SELECT (extract(epoch FROM t) * 1000000)::bigint
 $$;
 
--- Names the advisory lock under which a holder's holds and units are counted. Holders whose hashes are equal only wait for each other.
+-- The id of the advisory lock under which a holder's holds and units are counted. A hash collision only makes two
+-- holders wait for each other.
 CREATE OR REPLACE FUNCTION holder_lock(p_holder text) RETURNS bigint LANGUAGE sql STABLE AS $$
     SELECT hashtextextended(current_schema() || ':' || p_holder, 5091)
 $$;
 
--- A reservation as it stands now: an expired hold is over, even if nothing has recorded that yet. Uses
--- clock_timestamp() and not now(): the transaction may have begun long ago, and waited for a lock.
+-- The current state of a reservation. An overdue hold is reported as expired, even if its row does not say so yet. Uses
+-- clock_timestamp() instead of now(), because the transaction may have waited a long time for a lock.
 CREATE OR REPLACE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
     RETURN (
@@ -36,8 +39,9 @@ END
 $$;
 
 -- The live holds of a holder.
--- After a vacuum with nothing held, the planner takes `reservation_due` for empty, and would read all of it for each holder.
--- An order that only `reservation_holds_of` has, with sorting switched off, leaves it no choice.
+-- After a vacuum at a time without holds, the planner assumes that `reservation_due` is empty, and would scan all of it
+-- for each holder. To force the index `reservation_holds_of`, the query asks for an order that only that index
+-- provides, and sorting is switched off.
 CREATE OR REPLACE FUNCTION live_holds(p_holder text, p_moment timestamptz) RETURNS uuid[]
     LANGUAGE plpgsql STABLE SET enable_sort = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
@@ -49,9 +53,10 @@ BEGIN
 END
 $$;
 
--- Who has live holds on a bucket at a moment. If there are few, reads them all. If there are many, reads only the
--- holder's, the overdue ones and the next to end: every buyer who finds a hot item sold out asks this. Never reads holds on
--- other buckets, of which there may be very many.
+-- Counts the units of a bucket that are in live holds of this holder and of others, and finds when the next hold of
+-- another holder expires. Every buyer who finds a popular item sold out runs this. So if there are many holds, it reads
+-- only the holder's own, the overdue ones and the next to expire. It never scans the holds on other buckets, which may
+-- be very numerous.
 CREATE OR REPLACE FUNCTION holds_on(
     p_bucket bigint, p_held bigint, p_holder text, p_moment timestamptz,
     OUT own bigint, OUT others bigint, OUT next_release timestamptz
@@ -72,7 +77,8 @@ BEGIN
         SELECT coalesce(sum(l.quantity), 0) INTO own
         FROM unnest(live_holds(p_holder, p_moment)) AS r(id),
             LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = r.id AND x.bucket_id = p_bucket OFFSET 0) l;
-        -- After a rush there may be many overdue ones. 1,000 are enough to see that there are some; the rest counts as others'.
+        -- Many holds may be overdue after a rush. 1,000 are enough to detect that, and the rest count as held by
+        -- others.
         SELECT greatest(p_held - own - coalesce(sum(s.quantity), 0), 0) INTO others
         FROM (
             SELECT l.quantity FROM reservation_line l
@@ -88,7 +94,7 @@ BEGIN
 END
 $$;
 
--- The buckets of a cart that have less than it asks for, as JSON; NULL when there is none.
+-- The buckets that have fewer free units than the cart requests, as JSON, or NULL if there are none.
 CREATE OR REPLACE FUNCTION shortages(
     p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_moment timestamptz
@@ -112,8 +118,8 @@ BEGIN
 END
 $$;
 
--- What is known of a key: 'replayed' with what was answered, 'reused' or 'inProgress'; NULL when it is new, or had no effect in
--- a line.
+-- Looks up an idempotency key. The outcome is 'replayed' (with the stored result), 'reused' or 'inProgress'. It is NULL
+-- if the key is new, or if its request went through a waiting line and had no effect.
 CREATE OR REPLACE FUNCTION known_request(
     p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT reservation_answer uuid, OUT bucket_answer bigint
@@ -128,8 +134,8 @@ CREATE OR REPLACE FUNCTION known_request(
     FROM request r WHERE r.caller = p_caller AND r.key = p_key
 $$;
 
--- Makes the commit of this transaction wait for the synchronous standbys, even if it has written nothing. A repeated answer may
--- come from an earlier transaction that did not wait for them to the end.
+-- Makes this transaction's commit wait for the synchronous standbys, even if it has written nothing. A replayed result
+-- may come from an earlier transaction whose wait for the standbys was cut short.
 CREATE OR REPLACE FUNCTION await_standbys() RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     IF current_setting('synchronous_standby_names') <> '' THEN
@@ -138,14 +144,14 @@ BEGIN
 END
 $$;
 
--- Writes down a request before its effect, in the same transaction: 'new', or what is known of the key. Waits, as long as
--- lock_timeout says, for another transaction that has written it down and not ended.
+-- Records a request's key before its effect, in the same transaction. Returns 'new', or the outcome of `known_request`.
+-- Waits up to lock_timeout for another open transaction that has recorded the same key.
 CREATE OR REPLACE FUNCTION begin_request(
     p_caller text, p_key text, p_operation text, p_fingerprint text, p_reservation uuid, p_bucket bigint,
     OUT outcome text, OUT reservation_answer uuid, OUT bucket_answer bigint
 ) LANGUAGE plpgsql AS $$
 BEGIN
-    -- Most repetitions come when all is done: they need no write.
+    -- Most retries arrive after the first call has finished, and need no write.
     SELECT k.outcome, k.reservation_answer, k.bucket_answer INTO outcome, reservation_answer, bucket_answer
     FROM known_request(p_caller, p_key, p_operation, p_fingerprint) k;
     IF outcome IS NOT NULL THEN
@@ -176,7 +182,8 @@ BEGIN
 END
 $$;
 
--- For what ends or extends a reservation: an outcome and an answer when there is nothing to be done, NULL when there is.
+-- Begins a request that ends or extends a reservation. Returns an outcome and an answer if the key is already known,
+-- and NULL if the caller should go ahead.
 CREATE OR REPLACE FUNCTION begin_change(
     p_id uuid, p_caller text, p_key text, p_operation text, p_fingerprint text, OUT outcome text, OUT answer text
 ) LANGUAGE plpgsql AS $$

@@ -1,7 +1,7 @@
--- The guarantee check: compares all tables with each other, and changes nothing.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- The audit checks that all tables agree with each other. It changes nothing.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- What a person calls a bucket.
+-- A bucket's name for use in messages.
 CREATE OR REPLACE FUNCTION bucket_text(b bucket) RETURNS text LANGUAGE sql IMMUTABLE AS $$
     SELECT CASE b.kind
         WHEN 'seat' THEN b.item || ' seat ' || b.label
@@ -10,7 +10,7 @@ CREATE OR REPLACE FUNCTION bucket_text(b bucket) RETURNS text LANGUAGE sql IMMUT
     END
 $$;
 
--- STABLE, and so one snapshot for all of it. Here tables are meant to be read from end to end.
+-- STABLE, so that the whole audit sees one snapshot. Sequential scans are intended here.
 CREATE OR REPLACE FUNCTION audit(p_grace interval, p_limit bigint) RETURNS TABLE (rule text, detail text)
     LANGUAGE sql STABLE SET enable_seqscan = on AS $$
     WITH by_line AS (

@@ -1,7 +1,7 @@
--- Holding carts: one claim, or a batch of them, with their idempotency keys. admit.sql explains the arrays of a batch.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Creates holds for one claim or a batch of claims, with their idempotency keys. admit.sql explains a batch's arrays.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- What is known already: the request's answer, or a reservation with this id. No row when neither is.
+-- Returns the stored result for this key, or else the existing reservation with this id. NULL if there is neither.
 CREATE OR REPLACE FUNCTION known_claim(
     p_id uuid, p_holder text, p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT answer text
@@ -32,8 +32,8 @@ BEGIN
 END
 $$;
 
--- Refuses the members whose carts are impossible, without locks and writes: thousands may ask for what is sold out.
--- A member whose key or id is known stays undecided.
+-- Refuses the members whose carts cannot be held. It takes no locks and writes nothing, because thousands of buyers may
+-- ask for an item that is sold out. A member whose key or id is already known stays undecided.
 CREATE OR REPLACE FUNCTION refuse_early(
     p_ids uuid[], p_holders text[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
@@ -43,7 +43,7 @@ CREATE OR REPLACE FUNCTION refuse_early(
 ) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     holds bigint[];
-    -- For each cart, at the index of its first line: the member whose answer is that of all holders without a hold.
+    -- For each cart, at the index of its first line: the member whose answer applies to every holder without a hold.
     common int[] := '{}';
     is_common boolean;
     refusal record;
@@ -74,7 +74,7 @@ BEGIN
         answers[m] := refusal.answer;
         common[a] := CASE WHEN is_common THEN m ELSE common[a] END;
     END LOOP;
-    -- The keys last: a repetition of a request may have taken the last unit just now.
+    -- Check the keys last, because a concurrent copy of the same request may just have taken the last unit.
     FOR known IN
         SELECT m FROM generate_subscripts(p_ids, 1) m
         WHERE EXISTS (SELECT FROM reservation r WHERE r.id = p_ids[m] OFFSET 0) OR EXISTS (
@@ -88,8 +88,9 @@ BEGIN
 END
 $$;
 
--- Writes down the keys of these members before their effect, in one order, and locks the keys that exist already. Of members
--- with the same key, only the first is in a result. Both are NULL if another transaction has kept a key for lock_timeout.
+-- Records the members' keys before their effect, in a fixed order, and locks the keys that already exist. If several
+-- members have the same key, only the first appears in the results. Both results are NULL if another transaction has
+-- kept a key locked for lock_timeout.
 CREATE OR REPLACE FUNCTION lock_requests(
     p_members int[], p_ids uuid[], p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
     OUT written int[], OUT existing int[]
@@ -114,7 +115,7 @@ EXCEPTION WHEN lock_not_available THEN
     IF cardinality(p_members) = 1 OR coalesce(current_setting('reservations.turn_wait', true), '') = '' THEN
         RETURN;
     END IF;
-    -- Batches that take turns stay together, so one locked key would spoil one after the other. Leave out only its member.
+    -- Batches that take turns are not split, so one locked key would fail batch after batch. Leave out only its member.
     PERFORM set_config('lock_timeout', '1ms', true);
     FOR member IN SELECT min(m) FROM unnest(p_members) m GROUP BY p_callers[m] COLLATE "C", p_keys[m] COLLATE "C" LOOP
         one := lock_requests(ARRAY[member], p_ids, p_callers, p_keys, p_operations, p_fingerprints);
@@ -126,12 +127,13 @@ EXCEPTION WHEN lock_not_available THEN
 END
 $$;
 
--- One transaction by itself: an outcome and an answer for each member, and the time at which the holds begin. A member with the
--- outcome 'again' has changed nothing, and asks again. The rules differ in what they pass:
+-- Runs as its own transaction. Returns an outcome and an answer for each member, and the time at which the holds begin.
+-- A member with the outcome 'again' has changed nothing and must retry. Each strategy passes its own parameter:
 --   pessimistic   p_lock_timeout limits the wait for a lock
 --   optimistic    p_versions: a cart is held only if its buckets have not changed since they were read
---   fenced        p_token: a cart is held only if its buckets have seen no greater token, and leaves this one there
--- Order of locks: the turn, requests, holders, buckets. Functions are called in assignments, which spares them an executor each.
+--   fenced        p_token: a cart is held only if its buckets have seen no greater token, and stores this token in them
+-- Lock order: the turn (see `take_turn`), requests, holders, buckets. Functions are called in assignments, which avoids
+-- starting an executor for each call.
 CREATE OR REPLACE FUNCTION claim_batch(
     p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
@@ -141,13 +143,13 @@ CREATE OR REPLACE FUNCTION claim_batch(
 ) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     is_alone CONSTANT boolean := cardinality(p_ids) = 1;
-    -- Other calls for its buckets queue behind a batch, even a batch of one. So only `claim` waits for a holder.
+    -- Calls for the same buckets queue behind a batch, even a batch of one. So only `claim` waits for a holder's lock.
     waits_for_holder CONSTANT boolean := coalesce(current_setting('reservations.waits_for_holder', true) = 'on', false);
     lines record;
     keys record;
     result record;
     undecided int[];
-    -- The members whose key is that of a ticket that had no effect.
+    -- The members whose key belongs to a waiting-line ticket that had no effect.
     tickets int[] := '{}';
     m int;
 BEGIN
@@ -171,7 +173,7 @@ BEGIN
     IF current_setting('reservations.turn_wait', true) <> '' THEN
         PERFORM take_turn();
     END IF;
-    -- Only a member that has its key to itself is admitted.
+    -- A member is admitted only if no other request has its key.
     keys := lock_requests(undecided, p_ids, p_callers, p_keys, p_operations, p_fingerprints);
     FOREACH m IN ARRAY undecided LOOP
         CONTINUE WHEN p_keys[m] IS NULL OR m = ANY (keys.written);
@@ -193,14 +195,14 @@ BEGIN
         RETURN;
     END IF;
     FOREACH m IN ARRAY undecided LOOP
-        -- The key of a member without an effect may be used again.
+        -- If a member had no effect, its key may be used again.
         IF outcomes[m] = 'held' AND m = ANY (tickets) THEN
             result := begin_request(p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m], p_ids[m], NULL);
         ELSIF outcomes[m] <> 'held' AND m = ANY (keys.written) THEN
             DELETE FROM request r WHERE r.caller = p_callers[m] AND r.key = p_keys[m];
         END IF;
     END LOOP;
-    -- Repetitions, also those of another member.
+    -- Look up the results of repeated requests, including those that repeat another member of this batch.
     FOREACH m IN ARRAY array_positions(outcomes, 'again') LOOP
         result := known_claim(p_ids[m], p_holders[m], p_callers[m], p_keys[m], p_operations[m], p_fingerprints[m]);
         outcomes[m] := coalesce(result.outcome, CASE WHEN is_alone AND keys.written IS NULL AND NOT skips_locked_rows() THEN 'inProgress' ELSE 'again' END);
@@ -209,7 +211,8 @@ BEGIN
 END
 $$;
 
--- One transaction by itself: a batch of one. It always locks first, whatever p_locks_first says. Times are in microseconds.
+-- Runs a batch of one as its own transaction. It always locks first and ignores p_locks_first. Times are in
+-- microseconds.
 CREATE OR REPLACE FUNCTION claim(
     p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_ttl bigint, p_total bigint, p_limit bigint,

@@ -1,7 +1,8 @@
--- Deciding on a batch of requests that wait in a line.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Decides a batch of requests from a waiting line.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Admits claims in the JSON in which they wait. A member whose claim is NULL keeps the outcome that it comes with.
+-- Admits claims in the JSON form in which the waiting line stores them. A member whose claim is NULL keeps the outcome
+-- that was passed in.
 CREATE OR REPLACE FUNCTION admit_queued(
     p_holders text[], p_claims jsonb[], INOUT outcomes text[],
     OUT answers text[], OUT ids uuid[], OUT ttls bigint[], OUT totals bigint[], OUT moment timestamptz
@@ -51,7 +52,7 @@ BEGIN
 END
 $$;
 
--- The buckets that these refusals lack units of, and that have holds whose time is up, as JSON; NULL when there is none.
+-- The buckets that caused these refusals and have overdue holds, as JSON, or NULL if there are none.
 CREATE OR REPLACE FUNCTION overdue_buckets(p_outcomes text[], p_answers text[]) RETURNS text LANGUAGE plpgsql AS $$
 BEGIN
     RETURN (
@@ -62,11 +63,13 @@ BEGIN
 END
 $$;
 
--- Decides on requests in the order of the arrays. The first row says what came of the batch: 'decided' with the greatest number
--- that had its turn; 'superseded', when the partition is somebody else's or stands elsewhere; 'overdue', with buckets on which
--- holds are in the way whose time is up, unless p_final. The last two change nothing. Then, of a batch that is decided, one row
--- for each request that was waiting: its place in the arrays, what became of it, and what it is told.
--- Order of locks: the partition, requests, holders, buckets ascending.
+-- Decides requests in the order of the arrays. The first row gives the result of the batch:
+-- 'decided' comes with the greatest request number that has been served.
+-- 'superseded' means that the partition has another owner or is at another position.
+-- 'overdue' comes with the buckets whose overdue holds block requests. It is not returned if p_final is set.
+-- The last two change nothing. After 'decided', there is one row for each request that was still waiting, with its
+-- index in the arrays, its outcome and its answer.
+-- Lock order: the partition, requests, holders, buckets by ascending id.
 CREATE OR REPLACE FUNCTION decide(
     p_partition int, p_token bigint, p_from text, p_through text,
     p_callers text[], p_keys text[], p_numbers bigint[], p_treatments text[], p_final boolean
@@ -76,7 +79,7 @@ CREATE OR REPLACE FUNCTION decide(
 ) LANGUAGE plpgsql AS $$
 #variable_conflict use_column
 DECLARE
-    -- An element for each request that waits, in the order of turns.
+    -- Arrays with an element for each waiting request, in the order in which they are served.
     waiting record;
     decided record;
 BEGIN
@@ -86,7 +89,7 @@ BEGIN
         RETURN NEXT;
         RETURN;
     END IF;
-    -- Lock them by name, one by one and in one order. Never read all that wait in the line: they may be very many.
+    -- Lock the requests by key, one by one and in a fixed order. Never scan the whole line, which may be very long.
     WITH turns AS MATERIALIZED (
         SELECT t.caller, t.key, t.number, min(t.place) AS place
         FROM unnest(p_callers, p_keys, p_numbers) WITH ORDINALITY AS t(caller, key, number, place)
@@ -97,7 +100,7 @@ BEGIN
         FROM turns t, LATERAL (
             SELECT * FROM request x WHERE x.caller = t.caller AND x.key = t.key OFFSET 0 FOR UPDATE
         ) r
-        -- A request that left and entered again has another number than its old entry.
+        -- A request that left the line and joined it again has a different number from its old entry.
         WHERE r.state = 'queued' AND r.partition = p_partition AND r.number = coalesce(t.number, r.number)
     )
     SELECT coalesce(array_agg(o.place), '{}') AS places, coalesce(array_agg(o.caller), '{}') AS callers,

@@ -1,7 +1,8 @@
--- Replacing a holder by a pseudonym.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Replaces a holder with a pseudonym.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- The holder's reservations, in two parts, since the indexes of holders are partial. `live_holds` explains the order.
+-- The holder's reservations. They are read in two parts, because the indexes on `holder` are partial. `live_holds`
+-- explains the ORDER BY.
 CREATE OR REPLACE FUNCTION reservations_of(p_holder text) RETURNS uuid[] LANGUAGE plpgsql STABLE SET enable_sort = off AS $$
 BEGIN
     RETURN live_holds(p_holder, '-infinity') || ARRAY(
@@ -9,8 +10,8 @@ BEGIN
 END
 $$;
 
--- One transaction by itself. `erased` is how many reservations the pseudonym has, or NULL if the holder is active.
--- Order of locks: requests, the holder, reservations.
+-- Runs as its own transaction. `erased` is the number of reservations that the pseudonym has, or NULL if the holder
+-- still has live holds or waiting requests. Lock order: requests, the holder, reservations.
 CREATE OR REPLACE FUNCTION erase_holder(p_holder text, p_pseudonym text, OUT erased bigint, OUT holds bigint, OUT waiting bigint)
     LANGUAGE plpgsql SET plan_cache_mode = force_custom_plan AS $$
 DECLARE
@@ -25,7 +26,8 @@ BEGIN
     PERFORM pg_advisory_xact_lock(holder_lock(p_holder));
     ids := reservations_of(p_holder);
     ids := ARRAY(SELECT r.id FROM reservation r WHERE r.id = ANY (ids) AND r.holder = p_holder ORDER BY r.id FOR NO KEY UPDATE);
-    -- The erasure takes effect at this statement's snapshot. A claim that takes none of our locks and commits later comes after it.
+    -- The erasure takes effect at this statement's snapshot. A claim that takes none of these locks and commits later
+    -- counts as made after the erasure.
     SELECT cardinality(live_holds(p_holder, clock_timestamp())), count_waiting(p_holder),
         cardinality(reservations_of(p_holder)) = cardinality(ids)
             AND (SELECT count(*) FROM request q WHERE q.caller = p_holder AND q.bucket_id IS NULL) = cardinality(keys)

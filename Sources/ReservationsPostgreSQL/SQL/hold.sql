@@ -1,8 +1,9 @@
 -- Writing holds.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- The distinct buckets in ascending order, each with the sum of its quantities. An UPDATE finds a sum by `width_bucket`, which is
--- a binary search. It does not join them: a plan that was made for few buckets would go on reading all of them.
+-- Returns the distinct buckets in ascending order, each with the sum of its quantities. An UPDATE looks up a sum with
+-- `width_bucket`, which is a binary search. It avoids a join, because a plan that was cached while there were few
+-- buckets would keep scanning all of them.
 CREATE OR REPLACE FUNCTION sum_by_bucket(p_buckets bigint[], p_quantities bigint[], OUT ids bigint[], OUT sums bigint[])
     LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
@@ -15,7 +16,7 @@ BEGIN
 END
 $$;
 
--- Makes the reservations of these members.
+-- Creates the holds of these members.
 CREATE OR REPLACE FUNCTION write_holds(
     p_members int[], p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_firsts int[], p_lasts int[],
     p_kinds text[], p_buckets bigint[], p_quantities bigint[], p_token bigint, p_moment timestamptz
@@ -50,8 +51,9 @@ BEGIN
 END
 $$;
 
--- Writes the lines of new reservations and their ledger entries, and changes each bucket once. The caller has locked the buckets.
--- Each array has an element for each line. Several unnest() in one SELECT list run in step, without the copy that FROM makes.
+-- Writes the lines and ledger entries of new reservations, and updates each bucket once. The caller has locked the
+-- buckets. Each array has an element for each line. Several unnest() calls in one SELECT list advance together, and
+-- avoid the copy that unnest() in FROM makes.
 CREATE OR REPLACE FUNCTION take_units(
     p_ids uuid[], p_actors text[], p_ends timestamptz[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_token bigint
 ) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
@@ -62,7 +64,7 @@ BEGIN
     SELECT unnest(p_ids), unnest(p_buckets), unnest(p_quantities), unnest(p_seats), unnest(p_ends);
     INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, fence, actor)
     SELECT unnest(p_buckets), unnest(p_ids), 1, 'hold', unnest(p_quantities), coalesce(p_token, 0), unnest(p_actors);
-    -- Without a token, do not even name the fence: its trigger would run, which costs 5 % of a single claim.
+    -- Without a token, leave `fence` out of the UPDATE. Its trigger would run, which costs 5 % of a single claim.
     IF p_token IS NULL THEN
         UPDATE bucket b SET held = b.held + taken.sums[width_bucket(b.id, taken.ids)], version = b.version + 1
         WHERE b.id = ANY (taken.ids);

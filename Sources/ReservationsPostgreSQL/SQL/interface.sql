@@ -1,5 +1,5 @@
 -- The functions that applications call in their own transactions: see docs/own-database.md. Only the last three are public.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
 -- `ReservationID.replacement`: the id under which an expired hold is sold late.
 CREATE OR REPLACE FUNCTION late_id(p_id uuid) RETURNS uuid LANGUAGE plpgsql IMMUTABLE AS $$
@@ -14,7 +14,7 @@ BEGIN
 END
 $$;
 
--- `Fingerprint.of("confirm", [purchase])`: FNV-1a of 128 bits, in four words of 32 bits. The prime is 2^88 + 315.
+-- `Fingerprint.of("confirm", [purchase])`: 128-bit FNV-1a, in four 32-bit words. The prime is 2^88 + 315.
 CREATE OR REPLACE FUNCTION confirm_fingerprint(p_purchase uuid) RETURNS text LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
     bytes CONSTANT bytea := convert_to('7:confirm36:' || p_purchase, 'UTF8');
@@ -40,7 +40,7 @@ BEGIN
 END
 $$;
 
--- `Shortage.mayBeCovered` for all these shortages: whether only expired holds that await the sweep may be in the way.
+-- `Shortage.mayBeCovered` for all these shortages: whether sweeping expired holds might free enough units.
 CREATE OR REPLACE FUNCTION awaits_sweep(p_shortages jsonb) RETURNS boolean LANGUAGE sql IMMUTABLE STRICT AS $$
     SELECT bool_and((n.held > n.live AND n.unsold - n.live >= least(n.requested, 1000)) IS TRUE)
     FROM jsonb_array_elements(p_shortages) s, LATERAL (
@@ -48,7 +48,8 @@ CREATE OR REPLACE FUNCTION awaits_sweep(p_shortages jsonb) RETURNS boolean LANGU
             (s->>'own')::bigint + (s->>'others')::bigint AS live, (s->>'requested')::bigint AS requested) n
 $$;
 
--- Takes all locks in the store's order (requests, the holder, reservations, buckets), lets `resolve` decide, and raises a refusal.
+-- Takes all locks in the store's order (requests, the holder, reservations, buckets), calls `resolve` for each id, and
+-- raises an exception if one is refused.
 CREATE OR REPLACE FUNCTION resolve_or_raise(p_kind text, p_ids uuid[], p_holder text, p_key text, p_rehold boolean)
     RETURNS TABLE (id uuid, state text, is_repetition boolean) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
@@ -68,14 +69,15 @@ BEGIN
     IF cardinality(ids) NOT BETWEEN 1 AND 50 OR (SELECT count(DISTINCT p) FROM unnest(purchases) p) < cardinality(ids) THEN
         RAISE EXCEPTION 'pass from 1 to 50 ids of different reservations' USING ERRCODE = 'invalid_parameter_value';
     END IF;
-    -- To `resolve`, no holder means an operator, and no key means that a second payment succeeds.
+    -- Reject NULL, because `resolve` treats a missing holder as an operator, and accepts a second payment without a
+    -- key.
     IF EXISTS (
         SELECT FROM unnest(ARRAY[p_holder, CASE p_kind WHEN 'confirm' THEN p_key ELSE '-' END]) t
         WHERE t IS NULL OR octet_length(t) NOT BETWEEN 1 AND 1024 OR t COLLATE "C" ~ E'[\\x01-\\x1F\\x7F]')
     THEN
         RAISE EXCEPTION 'a holder or a key has from 1 to 1,024 bytes, and no control character' USING ERRCODE = 'invalid_parameter_value';
     END IF;
-    -- An older snapshot would hide what the buyer has bought since, and so pass the buyer's limit.
+    -- An older snapshot would hide the buyer's later purchases, so the buyer's limit could be exceeded.
     IF p_rehold AND current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
         RAISE EXCEPTION 'rehold needs the isolation level READ COMMITTED' USING ERRCODE = 'feature_not_supported';
     END IF;
@@ -88,7 +90,7 @@ BEGIN
         IF written IS NULL THEN
             RAISE EXCEPTION 'another call with this key is still running' USING ERRCODE = 'lock_not_available';
         END IF;
-        -- `resolve` writes them again. Others wait for a deleted key as for any other, until this transaction ends.
+        -- `resolve` inserts the keys again. A deleted key still blocks other transactions until this one ends.
         FOR n IN 1..cardinality(written) LOOP
             DELETE FROM request q WHERE q.caller = p_holder AND q.key = keys[written[n]];
         END LOOP;
@@ -97,7 +99,7 @@ BEGIN
     END IF;
     PERFORM FROM (SELECT u FROM unnest(ids || late_ids) u ORDER BY u) t,
         LATERAL (SELECT FROM reservation x WHERE x.id = t.u AND x.holder = p_holder OFFSET 0 FOR NO KEY UPDATE) r;
-    -- A hold that was sold late stands for that sale, as in `Resolver`.
+    -- If a hold was sold late, its id refers to that sale, as in `Resolver`.
     targets := ARRAY(
         SELECT CASE WHEN (SELECT r.state FROM reservation r WHERE r.id = t.u) = 'expired'
             AND (SELECT r.holder FROM reservation r WHERE r.id = t.l) = p_holder THEN t.l ELSE t.u END
@@ -111,7 +113,7 @@ BEGIN
             targets[n], p_holder, p_kind, CASE WHEN p_rehold THEN late_id(targets[n]) END, p_holder,
             p_holder, keys[n], p_kind, fingerprints[n]);
         answer := result.answer;
-        -- To end those holds here would lock their other items until the caller commits.
+        -- Expired holds are not swept here, because that would lock their other items until the caller commits.
         is_premature := awaits_sweep(CASE result.outcome WHEN 'short' THEN answer END);
         refusal := CASE
             WHEN result.outcome IN ('done', 'repeated') THEN NULL
@@ -134,8 +136,9 @@ BEGIN
 END
 $$;
 
--- The three public functions. Each returns a row for each id, in their order, or raises. Names, parameters and SQLSTATEs are promised.
--- They run with their owner's rights, so `rights.sql` decides who owns them and who may call them.
+-- The three public functions. Each returns one row per id, in the order of the ids, or raises an exception. Their
+-- names, parameters and SQLSTATEs are stable API. They run with their owner's privileges, so `rights.sql` decides who
+-- owns them and who may call them.
 CREATE OR REPLACE FUNCTION confirm_reservations(ids uuid[], holder text, key text, rehold boolean DEFAULT false)
     RETURNS TABLE (id uuid, state text, is_repetition boolean) LANGUAGE sql SECURITY DEFINER AS $$
     SELECT * FROM resolve_or_raise('confirm', $1, $2, $3, $4)
@@ -151,8 +154,8 @@ CREATE OR REPLACE FUNCTION return_reservations(ids uuid[], holder text)
     SELECT * FROM resolve_or_raise('return', $1, $2, NULL, false)
 $$;
 
--- These settings end with the call. The store's schema must come first, because `holder_lock` hashes `current_schema()`, and
--- `pg_temp` must be named, or a caller's temporary table `request` would be taken for ours.
+-- These settings last only for the call. The store's schema must come first, because `holder_lock` hashes
+-- `current_schema()`. `pg_temp` must be listed last, or a caller's temporary table `request` would shadow the store's.
 DO $$
 DECLARE
     name text;

@@ -1,7 +1,7 @@
--- Stock in bulk, and the terms of items.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Bulk changes to stock, and the terms of items.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Whether any of these buckets is of an item that is closed, or has a limit.
+-- Whether any of these buckets belongs to an item that is closed or has a limit per buyer.
 CREATE OR REPLACE FUNCTION any_restricted(p_buckets bigint[]) RETURNS boolean LANGUAGE plpgsql STABLE
     SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
@@ -24,7 +24,7 @@ CREATE OR REPLACE FUNCTION note_changed_terms(p_kind text) RETURNS void LANGUAGE
     INSERT INTO reservation_terms_version VALUES (p_kind, (random() * 1e15)::bigint) ON CONFLICT (kind) DO UPDATE SET version = excluded.version
 $$;
 
--- In the transaction of `set_stock`, and behind it. Times are in milliseconds.
+-- Call this after `set_stock`, in the same transaction. Times are in milliseconds.
 CREATE OR REPLACE FUNCTION set_windows(p_items text[], p_opens bigint[], p_closes bigint[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO reservation_item AS i (item, opens_at, closes_at, scheduled_at)
@@ -36,8 +36,9 @@ BEGIN
 END
 $$;
 
--- The first line that its item's terms refuse, in the form of `shortages`; NULL when there is none. The caller has the holder's lock.
--- A negative quantity is given up at the same time. p_granted is ignored: the parameters of a released function stay.
+-- Returns the first line that violates its item's terms, in the format of `shortages`, or NULL if there is none. The
+-- caller has locked the holder. A negative quantity stands for units that the holder gives up in the same change.
+-- p_granted is ignored, and remains only because a released function must keep its parameters.
 CREATE OR REPLACE FUNCTION restriction(
     p_holder text, p_buckets bigint[], p_quantities bigint[], p_moment timestamptz, p_granted boolean[] DEFAULT NULL
 ) RETURNS text LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
@@ -66,9 +67,9 @@ BEGIN
         RETURN json_build_array(json_build_object(
             'bucket', json_build_object('kind', line.kind, 'item', line.item, 'label', line.label, 'night', line.night),
             'requested', line.quantity, 'own', 0, 'others', 0, 'asOf', micros(p_moment),
-            -- A field of its own: older programs could not read another kind of restriction.
+            -- This is a separate field, because older programs could not decode a new kind of restriction.
             'opensAt', micros(line.opens_at),
-            -- What the holder could still get: programs that know no terms say that.
+            -- The units that the holder could still get. Programs that do not support terms report this number.
             'counts', json_build_array(
                 CASE WHEN line.closed THEN 0 ELSE greatest(line.buyer_limit - has - line.more + line.quantity, 0) END, 0, 0, 0, 0),
             'restriction', CASE WHEN line.closed THEN json_build_object('closed', json_build_object())
@@ -78,21 +79,22 @@ BEGIN
 END
 $$;
 
--- One transaction by itself. A row for each level that changes a bucket: its place in the arrays, and the bucket's capacity and
--- commitments before, NULL for a new one. Writes nothing if any is below its commitments.
+-- Runs as its own transaction. Returns a row for each stock level that changes a bucket: its index in the arrays, and
+-- the bucket's previous capacity and commitments (held plus sold units), which are NULL for a new bucket. Writes
+-- nothing if any level is below its bucket's commitments.
 CREATE OR REPLACE FUNCTION set_stock(
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_capacities bigint[],
     p_terms text[], p_limits bigint[], p_attributes text[], p_actor text, p_dry_run boolean
 ) RETURNS TABLE (place bigint, was bigint, committed bigint) LANGUAGE plpgsql SET plan_cache_mode = force_custom_plan AS $$
 #variable_conflict use_column
 DECLARE
-    -- One element for each level: its bucket, NULL where there is none.
+    -- The bucket id for each level, or NULL if the bucket does not exist.
     ids bigint[];
-    -- The buckets that are there, and change.
+    -- The existing buckets whose capacity changes.
     changing bigint[];
     made bigint;
 BEGIN
-    -- One at a time: two that make the same buckets or terms in different orders would wait for each other.
+    -- Serialize the calls, because two that create the same buckets or terms in different orders would deadlock.
     IF NOT p_dry_run THEN
         PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':' || 'stock', 5093));
     END IF;
@@ -142,9 +144,9 @@ BEGIN
 END
 $$;
 
--- One transaction by itself: `set_stock`, where the first p_counts levels are units on hand. Each of those has a row, with the
--- capacity that it wants and what is known of the key. If the key is known, that is its present capacity. Then come the rows of
--- the other levels.
+-- Runs as its own transaction. Like `set_stock`, but the first p_counts levels are units on hand. It returns a row for
+-- each of those, with the resulting capacity and the outcome of looking up the key. If the key is already known, the
+-- capacity is the current one. The rows for the other levels follow.
 CREATE OR REPLACE FUNCTION count_stock(
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_capacities bigint[],
     p_terms text[], p_limits bigint[], p_attributes text[], p_actor text, p_dry_run boolean,
@@ -160,7 +162,7 @@ DECLARE
 BEGIN
     IF NOT p_dry_run THEN
         PERFORM pg_advisory_xact_lock(hashtextextended(current_schema() || ':' || 'stock', 5093));
-        -- With the buckets that `set_stock` will lock, to keep the order of ids.
+        -- Also lock the buckets that `set_stock` will lock, so that all are locked in id order.
         ids := ARRAY(
             SELECT x.id
             FROM unnest(p_items, p_labels, p_nights, p_capacities) WITH ORDINALITY AS l(item, label, night, capacity, place),
@@ -188,7 +190,7 @@ BEGIN
     FROM set_stock(p_kinds, p_items, p_labels, p_nights, p_capacities, p_terms, p_limits, p_attributes, p_actor, p_dry_run) s;
     RETURN QUERY SELECT c.place, c.was, c.committed, NULL::bigint, v_known
     FROM unnest(changes.places, changes.before, changes.commitments) AS c(place, was, committed) WHERE c.place > p_counts;
-    -- Keys are forgotten by their age, and a count that is applied again invents units however late that is.
+    -- Old keys are pruned, but this one must never be: applying a count again would invent units, even much later.
     IF v_known IS NULL AND NOT p_dry_run AND changes.is_refused IS NOT TRUE THEN
         INSERT INTO request (caller, key, operation, fingerprint, state, bucket_id, since)
         SELECT p_caller, p_key, p_operation, p_fingerprint, 'done', b.id, 'infinity'
@@ -197,7 +199,7 @@ BEGIN
 END
 $$;
 
--- One transaction by itself. False when the item has no buckets. Order of locks: the bucket, the item.
+-- Runs as its own transaction. Returns false if the item has no buckets. Lock order: the bucket, the item.
 CREATE OR REPLACE FUNCTION set_closed(p_item text, p_closed boolean, p_actor text) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
     first_bucket bigint;

@@ -1,8 +1,8 @@
--- Changing a reservation, and following the ledger.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Changes to reservations, and helpers for reading the feed from the ledger.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- One transaction by itself: ends a reservation and makes p_new with these lines, or changes nothing.
--- Order of locks: the request, the holder, the reservation, the buckets of both ascending.
+-- Runs as its own transaction. Ends a reservation and creates p_new with these lines, or changes nothing.
+-- Lock order: the request, the holder, the reservation, then the buckets of both reservations by ascending id.
 CREATE OR REPLACE FUNCTION supersede(
     p_id uuid, p_holder text, p_is_return boolean, p_is_exchange boolean, p_new uuid, p_actor text,
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
@@ -60,7 +60,7 @@ BEGIN
     UPDATE reservation
     SET state = CASE WHEN p_is_return THEN 'returned' ELSE 'cancelled' END, resolved_at = moment, replaced_by = p_new WHERE id = p_id;
     PERFORM settle(ARRAY[p_id], had.ids, had.quantities, CASE WHEN p_is_return THEN 'return' ELSE 'cancel' END, ARRAY[p_actor]);
-    -- By this the feed knows that the rest of a return, or an exchange, was never held.
+    -- This deadline tells the feed that the remainder of a partial return, or an exchange, was never a hold.
     deadline := least(prior.hard_deadline, CASE WHEN p_is_return THEN moment END);
     INSERT INTO reservation (id, holder, state, created_at, expires_at, hard_deadline, reference, replaces, is_exchange)
     VALUES (p_new, p_holder, 'held', moment, least(prior.expires_at, deadline), deadline, prior.reference, p_id, p_is_exchange);
@@ -75,7 +75,7 @@ BEGIN
 END
 $$;
 
--- A change of a hold, or a partial return.
+-- Changes a hold, or returns part of a purchase.
 CREATE OR REPLACE FUNCTION replace_reservation(
     p_id uuid, p_holder text, p_is_return boolean, p_new uuid, p_actor text,
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
@@ -98,7 +98,8 @@ CREATE OR REPLACE FUNCTION exchange_reservation(
         p_caller, p_key, p_operation, p_fingerprint)
 $$;
 
--- The transactions that may have drawn a number of the ledger: an INSERT locks its table first, and keeps that until it is visible.
+-- The transactions that may have taken a ledger sequence number. An INSERT locks the table first, and keeps that lock
+-- until its rows are visible.
 CREATE OR REPLACE FUNCTION ledger_writers() RETURNS text[] LANGUAGE sql AS $$
     SELECT ARRAY(
         SELECT l.virtualtransaction FROM pg_locks l
@@ -106,9 +107,10 @@ CREATE OR REPLACE FUNCTION ledger_writers() RETURNS text[] LANGUAGE sql AS $$
             AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database()))
 $$;
 
--- Only programs of 0.2.0 call this: it sleeps on their connection. `FeedReader` waits without one.
--- A number up to which no further entry will appear. A gap was rolled back, or is not committed yet: that is known when all who
--- are writing now have ended. Waits for them as long as for a lock, and else stops before the gap. Nobody waits for this.
+-- Only programs of version 0.2.0 call this, and it sleeps on their connection. `FeedReader` waits without a connection.
+-- Returns a sequence number up to which no new entry can appear. A gap is an entry that was rolled back or is not
+-- committed yet, which becomes clear once all current writers have finished. The function waits up to lock_timeout for
+-- them, and otherwise stops before the gap. It blocks no other transaction.
 CREATE OR REPLACE FUNCTION ledger_horizon(p_after bigint) RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
     newest CONSTANT bigint := (SELECT coalesce(max(e.sequence), 0) FROM ledger e);

@@ -1,10 +1,10 @@
--- The waiting line: requests that wait for their turn, and the transaction that decides on many of them.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Stores the requests and the partitions of a waiting line. decide.sql decides the requests in batches.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Up to this number, all have had their turn or have left. If nobody waits, it is the last one.
+-- The number up to which all requests have been served or have left. If none is waiting, it is the last number issued.
 CREATE OR REPLACE FUNCTION line_served(p_partition int) RETURNS bigint LANGUAGE sql STABLE AS $$
     SELECT greatest(q.served, coalesce(
-        -- Begin behind the served number: before it, the index is full of requests that were just decided.
+        -- Start after the served number, because up to it the index is full of requests that were just decided.
         (SELECT r.number - 1 FROM request r
             WHERE r.state = 'queued' AND r.partition = p_partition AND r.number > q.served
             ORDER BY r.number LIMIT 1),
@@ -12,7 +12,7 @@ CREATE OR REPLACE FUNCTION line_served(p_partition int) RETURNS bigint LANGUAGE 
     FROM queue_partition q JOIN queue_intake i ON i.partition = q.partition WHERE q.partition = p_partition
 $$;
 
--- The partitions, made if there are none: for each, up to which number all have had their turn, or have left.
+-- Creates the partitions if there are none, and returns `line_served` for each.
 CREATE OR REPLACE FUNCTION prepare_partitions(p_count int) RETURNS bigint[] LANGUAGE plpgsql AS $$
 BEGIN
     IF NOT EXISTS (SELECT FROM queue_partition) THEN
@@ -26,7 +26,8 @@ BEGIN
 END
 $$;
 
--- How many wait in each line, at most, and for how long the first has, in microseconds.
+-- For each partition: an upper bound on the number of waiting requests, and how long the first has waited, in
+-- microseconds.
 CREATE OR REPLACE FUNCTION line_lags() RETURNS TABLE (waiting bigint, oldest bigint) LANGUAGE sql STABLE AS $$
     SELECT greatest(i.accepted - line_served(q.partition), CASE WHEN o.queued_at IS NOT NULL THEN 1 ELSE 0 END),
         greatest(0, micros(clock_timestamp()) - micros(o.queued_at))
@@ -37,7 +38,8 @@ CREATE OR REPLACE FUNCTION line_lags() RETURNS TABLE (waiting bigint, oldest big
     ORDER BY q.partition
 $$;
 
--- How many requests of a caller wait. As in `live_holds`, the order keeps the planner from reading the whole line after a vacuum.
+-- Counts a caller's waiting requests. As in `live_holds`, the ORDER BY keeps the planner from scanning the whole line
+-- after a vacuum.
 CREATE OR REPLACE FUNCTION count_waiting(p_caller text) RETURNS bigint LANGUAGE plpgsql STABLE
     SET enable_sort = off SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
@@ -46,8 +48,12 @@ BEGIN
 END
 $$;
 
--- Writes requests down as waiting. One row for each, by its place in the arrays: 'waiting' with its number, or 'elsewhere' when
--- another process waits for it, too; 'decided' with what it was answered; 'reused', 'inProgress'; 'full' and 'callerLimit' with a count. No two have one caller and key.
+-- Adds requests to the line. No two of them may have the same caller and key. Returns a row for each, with its index in
+-- the arrays and one of these outcomes:
+-- 'waiting', with its number, or 'elsewhere' if another process also waits for it.
+-- 'decided', with its stored answer.
+-- 'reused' or 'inProgress'.
+-- 'full' or 'callerLimit', with a count.
 CREATE OR REPLACE FUNCTION enqueue(
     p_partition int, p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[], p_claims text[],
     p_askers bigint[], p_waiting bigint, p_per_caller bigint
@@ -60,16 +66,17 @@ DECLARE
     v_seeming bigint;
     v_counted timestamptz;
 BEGIN
-    -- The lock gives numbers in the order of commits: the next transaction waits here.
+    -- The next transaction waits for this lock, so numbers are issued in commit order.
     SELECT q.accepted, q.gone, q.counted_at INTO v_first, v_gone, v_counted
     FROM queue_intake q WHERE q.partition = p_partition FOR NO KEY UPDATE;
     IF v_first IS NULL THEN
         RAISE EXCEPTION 'there is no partition %: prepare the partitions first', p_partition USING ERRCODE = 'RS002';
     END IF;
     v_served := line_served(p_partition);
-    -- Requests that left the middle of the line must not keep others out: when it seems full, those that wait are
-    -- counted. Lines of up to 1,000 are counted each time; longer ones at most at 100,000 requests a second, since
-    -- others wait here. Between two counts, requests that leave the middle still count.
+    -- Requests that left the middle of the line must not keep others out, so the waiting requests are counted when the
+    -- line seems full. Lines of up to 1,000 are counted every time. For longer ones, counting is limited to 100,000
+    -- requests a second, because it blocks other transactions. Until the next count, a request that leaves the middle
+    -- still takes up a place.
     v_seeming := v_first - greatest(v_served, v_gone);
     IF v_seeming + cardinality(p_callers) > p_waiting
         AND v_seeming - 1000 <= 100000 * abs(extract(epoch FROM clock_timestamp() - v_counted))
@@ -108,7 +115,7 @@ BEGIN
             clock_timestamp()
         FROM counted j
         WHERE j.number <= v_served + p_waiting
-        -- As everywhere else, whatever the database's collation.
+        -- Lock keys in the same order as everywhere else, regardless of the database's collation.
         ORDER BY j.caller COLLATE "C", j.key COLLATE "C"
         ON CONFLICT (caller, key) DO UPDATE
         SET state = 'queued', partition = excluded.partition, number = excluded.number, claim = excluded.claim,
@@ -117,7 +124,7 @@ BEGIN
             AND r.operation = excluded.operation AND r.fingerprint = excluded.fingerprint
         RETURNING r.caller, r.key, r.number
     ), moved AS (
-        -- By what was written: a refused request gets no number.
+        -- Advance only to the last request written, because a refused request gets no number.
         UPDATE queue_intake q SET accepted = (SELECT max(w.number) FROM written w)
         WHERE q.partition = p_partition AND EXISTS (SELECT FROM written)
     )
@@ -136,7 +143,7 @@ BEGIN
         END,
         CASE
             WHEN w.number IS NOT NULL THEN w.number
-            -- The line's real length: other requests of this call may have been refused, too.
+            -- Report the line's real length, because other requests of this call may also have been refused.
             WHEN j.place IS NOT NULL AND v_first - v_served >= p_waiting THEN v_first - v_served
             WHEN j.own_waiting >= p_per_caller THEN greatest(j.before, least(j.own_waiting, p_per_caller))
             WHEN j.place IS NOT NULL THEN p_waiting
@@ -153,8 +160,8 @@ BEGIN
 END
 $$;
 
--- Notes that several processes wait for these requests, so that none of them withdraws one when it stops waiting.
--- Returns how many are still in the line; the others stay as they are. Locks requests in the usual order.
+-- Records that several processes wait for these requests, so that a process that stops waiting does not withdraw them.
+-- Returns how many are still in the line, and leaves the others unchanged. Locks requests in the usual order.
 CREATE OR REPLACE FUNCTION keep_for_all(p_callers text[], p_keys text[]) RETURNS bigint LANGUAGE sql AS $$
     WITH asked AS MATERIALIZED (
         SELECT t.* FROM unnest(p_callers, p_keys) AS t(caller, key) ORDER BY t.caller COLLATE "C", t.key COLLATE "C"
@@ -170,7 +177,8 @@ CREATE OR REPLACE FUNCTION keep_for_all(p_callers text[], p_keys text[]) RETURNS
     SELECT count(*) FROM changed
 $$;
 
--- Makes the holder of a token the owner: 'taken' with where to go on, or 'staleFence' with the greater token.
+-- Makes the token's holder the partition's owner. Returns 'taken' with the position from which to continue, or
+-- 'staleFence' with the greater token.
 CREATE OR REPLACE FUNCTION take_partition(
     p_partition int, p_token bigint, OUT outcome text, OUT v_token bigint, OUT v_position text, OUT v_served bigint
 ) LANGUAGE plpgsql AS $$
@@ -183,14 +191,15 @@ BEGIN
 END
 $$;
 
--- Takes a waiting request out of its line, unless p_asker is given and others have asked for it, too. Any other stays as it is.
--- Not `state = 'queued'`, with which the planner may read the whole line after a vacuum.
+-- Removes a waiting request from its line, unless p_asker is given and other processes also wait for the request. A
+-- request that is not waiting stays unchanged. The query avoids `state = 'queued'`, with which the planner may scan the
+-- whole line after a vacuum.
 CREATE OR REPLACE FUNCTION withdraw(p_caller text, p_key text, p_asker bigint) RETURNS void LANGUAGE sql AS $$
     UPDATE request SET state = 'withdrawn', claim = NULL, since = now()
     WHERE caller = p_caller AND key = p_key AND state IS NOT DISTINCT FROM 'queued' AND (p_asker IS NULL OR asker = p_asker)
 $$;
 
--- What requests have come to: no row for those that were never in a line.
+-- The current state of these requests. A request that was never in a waiting line gets no row.
 CREATE OR REPLACE FUNCTION queued_requests(p_callers text[], p_keys text[])
     RETURNS TABLE (place bigint, state text, partition int, number bigint, stored text, reservation text)
     LANGUAGE sql VOLATILE AS $$

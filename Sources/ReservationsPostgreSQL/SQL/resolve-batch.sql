@@ -1,9 +1,10 @@
--- Confirming or cancelling many holds in one transaction.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Confirms or cancels many holds in one transaction.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- One transaction by itself. Confirms or cancels (p_kind) the members that are plain live holds, and answers a row for each.
--- A member without a row has changed nothing, and calls `resolve`: a repetition, a conflict, a late confirmation, or one whose
--- reservation or holder somebody else has locked. So only the turn, keys and buckets are waited for, in this order.
+-- Runs as its own transaction. Confirms or cancels (p_kind) the members that are ordinary live holds, and returns a row
+-- for each. A member without a row has changed nothing, and must call `resolve`. That applies to a repeated request, a
+-- conflict, a late confirmation, and a reservation or holder that another transaction has locked. So the batch waits
+-- only for the turn, keys and buckets, in this order.
 -- After `skip_locked_rows`, a member whose bucket is locked gets no row either.
 CREATE OR REPLACE FUNCTION resolve_batch(
     p_kind text, p_ids uuid[], p_holders text[], p_actors text[],
@@ -12,7 +13,7 @@ CREATE OR REPLACE FUNCTION resolve_batch(
 DECLARE
     members int[];
     written int[];
-    -- For each of `members`.
+    -- These three arrays are parallel to `members`.
     ids uuid[];
     holders text[];
     ends timestamptz[];
@@ -21,7 +22,7 @@ DECLARE
     locked record;
     moment timestamptz;
 BEGIN
-    -- Only the first member of each reservation takes part.
+    -- If several members name the same reservation, only the first takes part.
     members := ARRAY(SELECT m FROM generate_subscripts(p_ids, 1) m WHERE array_position(p_ids, p_ids[m]) = m);
     IF current_setting('reservations.turn_wait', true) <> '' THEN
         PERFORM take_turn();
@@ -31,7 +32,8 @@ BEGIN
     FROM (SELECT m FROM unnest(members) m WHERE p_keys[m] IS NULL OR m = ANY (written) OFFSET 0) w,
         LATERAL (SELECT * FROM reservation x WHERE x.id = p_ids[m] OFFSET 0 FOR NO KEY UPDATE SKIP LOCKED) r
     WHERE r.state = 'held' AND r.holder = coalesce(p_holders[m], r.holder);
-    -- Else a claim could count a hold as expired, and so pass the buyer's limit, before this is committed.
+    -- Lock the holders. Otherwise a claim could count a hold as expired before this commits, and exceed the buyer's
+    -- limit.
     IF p_kind = 'confirm' AND any_restricted(ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ANY (ids))) THEN
         busy_holders := lock_holders(holders, false);
     END IF;
@@ -44,7 +46,7 @@ BEGIN
         WHERE NOT missed && ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = ids[n]);
     END IF;
     locked := lock_buckets(ids);
-    -- A hold that ran out while the batch waited is over.
+    -- Read the clock after locking, because a hold may have expired while the batch waited.
     moment := clock_timestamp();
     IF moment >= ANY (ends) OR cardinality(busy_holders) > 0 THEN
         SELECT array_agg(members[n]), array_agg(ids[n]) INTO members, ids

@@ -1,8 +1,8 @@
--- Ending and extending reservations, and the capacity of buckets.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Ends and extends reservations, and changes the capacity of buckets.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Locks the buckets of reservations that the caller has locked, in the order of their ids: as everywhere. Answers them, and how
--- many of each are in living lines.
+-- Locks the buckets of these reservations in id order, as all functions do. The caller has locked the reservations.
+-- Returns the buckets and, for each, the number of units in lines that have not ended.
 CREATE OR REPLACE FUNCTION lock_buckets(p_reservations uuid[], OUT buckets bigint[], OUT quantities bigint[]) LANGUAGE plpgsql AS $$
 BEGIN
     SELECT array_agg(s.bucket_id ORDER BY s.bucket_id), array_agg(s.quantity ORDER BY s.bucket_id)
@@ -18,8 +18,8 @@ BEGIN
 END
 $$;
 
--- Moves the counters and lines of reservations that the caller has locked, with their buckets, and set to their new state.
--- Each reservation has its actor.
+-- Updates the counters, lines and ledger for reservations that the caller has set to their new state. The caller has
+-- locked them and their buckets. p_actors has one actor for each reservation.
 CREATE OR REPLACE FUNCTION settle(
     p_reservations uuid[], p_buckets bigint[], p_quantities bigint[], p_kind text, p_actors text[]
 ) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
@@ -43,14 +43,14 @@ BEGIN
         version = b.version + 1
     WHERE b.id = ANY (units.ids);
     GET DIAGNOSTICS moved = ROW_COUNT;
-    -- A bucket is gone, although triggers forbid that. Units may still be given back, but not sold.
+    -- A bucket was deleted, although triggers forbid that. Its units may still be given back, but not sold.
     IF p_kind = 'confirm' AND moved IS DISTINCT FROM cardinality(p_buckets) THEN
         RAISE EXCEPTION 'what was held is not there any more' USING ERRCODE = 'foreign_key_violation';
     END IF;
 END
 $$;
 
--- One transaction by itself. p_kind: confirm, cancel, return.
+-- Runs as its own transaction. p_kind is 'confirm', 'cancel' or 'return'.
 CREATE OR REPLACE FUNCTION resolve(
     p_id uuid, p_holder text, p_kind text, p_replacement uuid, p_actor text,
     p_caller text, p_key text, p_operation text, p_fingerprint text,
@@ -73,7 +73,8 @@ BEGIN
             RETURN;
         END IF;
     END IF;
-    -- Else a claim could count the hold as expired, and so pass the buyer's limit, before this is committed.
+    -- Lock the holder. Otherwise a claim could count the hold as expired before this commits, and exceed the buyer's
+    -- limit.
     IF p_kind = 'confirm' THEN
         PERFORM pg_advisory_xact_lock(holder_lock(r.holder)) FROM reservation r
         WHERE r.id = p_id AND any_restricted(ARRAY(SELECT l.bucket_id FROM reservation_line l WHERE l.reservation_id = p_id));
@@ -85,8 +86,8 @@ BEGIN
     THEN
         locked := lock_buckets(ARRAY[p_id]);
     END IF;
-    -- Decided by the row as it is under the lock, and by the database's clock when all locks are there: a hold that ran out
-    -- while its confirmation waited is over.
+    -- Decide from the locked row, and read the database's clock only after all locks are taken: a hold may have expired
+    -- while its confirmation waited.
     moment := clock_timestamp();
     was := CASE
         WHEN row_found.id IS NULL THEN 'none'
@@ -109,11 +110,11 @@ BEGIN
     ELSE
         outcome := 'conflict';
     END IF;
-    -- A confirmation that is sent twice is found by its key, so this one is another payment.
+    -- A repeated confirmation would have been found by its key, so this one is a second payment.
     IF p_kind = 'confirm' AND p_key IS NOT NULL AND outcome = 'repeated' THEN
         outcome := 'conflict';
     END IF;
-    -- Unless its key was forgotten.
+    -- If the key has been pruned, the reservation's reference still identifies a repeated confirmation.
     IF outcome = 'conflict' THEN
         SELECT CASE r.reference WHEN payment THEN 'repeated' ELSE 'conflict' END INTO outcome FROM reservation r WHERE r.id = found_id;
     END IF;
@@ -128,8 +129,8 @@ BEGIN
 END
 $$;
 
--- Sells again what an expired hold had, as a new reservation: the end of the old one, if nobody has written it down, a hold
--- and its confirmation. The caller has locked the old one and its buckets.
+-- Sells the lines of an expired hold as a new reservation. Records the old hold's expiry, unless that is done already,
+-- and then a new hold and its confirmation. The caller has locked the old reservation and its buckets.
 CREATE OR REPLACE FUNCTION replace_expired(
     p_old reservation, p_buckets bigint[], p_quantities bigint[], p_new uuid, p_actor text, p_moment timestamptz,
     OUT outcome text, OUT answer text
@@ -176,7 +177,7 @@ BEGIN
 END
 $$;
 
--- One transaction by itself.
+-- Runs as its own transaction.
 CREATE OR REPLACE FUNCTION extend(
     p_id uuid, p_holder text, p_ttl bigint, p_caller text, p_key text, p_operation text, p_fingerprint text,
     OUT outcome text, OUT answer text
@@ -192,8 +193,8 @@ BEGIN
             RETURN;
         END IF;
     END IF;
-    -- Take the lock under which claims count holds: they would count a hold as expired before its extension is
-    -- committed.
+    -- Take the lock under which claims count holds. Otherwise a claim could count the hold as expired before its
+    -- extension commits.
     PERFORM pg_advisory_xact_lock(holder_lock(r.holder))
     FROM reservation r WHERE r.id = p_id AND (p_holder IS NULL OR r.holder = p_holder);
     SELECT * INTO row_found FROM reservation r
@@ -220,8 +221,8 @@ BEGIN
 END
 $$;
 
--- Locks the oldest holds whose time is up, except those of the given buckets. Sorting is off, because with statistics from a
--- time without holds, the planner would read all holds by another index.
+-- Locks the oldest overdue holds, except those on the given buckets. Sorting is off, because with statistics from a
+-- time without holds, the planner would scan all holds through another index.
 CREATE OR REPLACE FUNCTION lock_due_holds(p_blocked bigint[], p_limit bigint)
     RETURNS TABLE (id uuid, expires_at timestamptz) LANGUAGE plpgsql SET enable_sort = off AS $$
 BEGIN
@@ -233,9 +234,9 @@ BEGIN
 END
 $$;
 
--- One transaction by itself: ends holds whose time is up, the oldest first; of these buckets, or of all when the arrays are
--- NULL. Those that somebody else is ending are passed over, and so are those with a bucket that stays locked, unless it was
--- asked for.
+-- Runs as its own transaction. Expires the overdue holds on these buckets, oldest first, or on all buckets if the
+-- arrays are NULL. Skips holds that another transaction is ending. Also skips holds with a bucket that stays locked,
+-- unless that is one of the given buckets.
 CREATE OR REPLACE FUNCTION expire(
     p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_limit bigint
 ) RETURNS SETOF text LANGUAGE plpgsql AS $$
@@ -258,7 +259,7 @@ BEGIN
         IF buckets IS NULL THEN
             RETURN;
         END IF;
-        -- Before it locks any holds, which the buyers of its other items may need to end.
+        -- Wait before locking any holds, because buyers of the other items in those holds may need to end them.
         PERFORM await_buckets(buckets);
     END IF;
     IF buckets IS NULL THEN
@@ -275,15 +276,15 @@ BEGIN
             blocked := blocked || missed;
         END LOOP;
     ELSE
-        -- From the lines of these buckets: after a rush, there may be many holds of others that are over. Some more than are
-        -- wanted, for somebody else may be ending the first ones.
+        -- Start from the lines of these buckets, because other buckets may have many overdue holds after a rush. Read
+        -- more than the limit, because another transaction may be ending the first ones.
         candidates := ARRAY(
             SELECT l.reservation_id FROM reservation_line l
             WHERE l.bucket_id = ANY (buckets) AND l.state = 'held' AND l.expires_at <= now()
             ORDER BY l.expires_at LIMIT least(p_limit, 1000000) * 10);
-        -- Asked for by their state, too: those that the sweeper has ended meanwhile would take the places of others, and a
-        -- batch that is not full tells callers that nothing is left. Not by `state = 'held'`, which means the same, but makes
-        -- the planner read the index of all holds that are over.
+        -- Also filter by state. Otherwise holds that the sweeper has ended meanwhile would use up the limit, and a
+        -- short batch tells callers that nothing is left. `state = 'held'` means the same as `resolved_at IS NULL`, but
+        -- would make the planner scan the index of all overdue holds.
         SELECT array_agg(s.id ORDER BY s.expires_at, s.id) INTO due
         FROM (
             SELECT r.id, r.expires_at
@@ -311,7 +312,7 @@ BEGIN
 END
 $$;
 
--- One transaction by itself.
+-- Runs as its own transaction.
 CREATE OR REPLACE FUNCTION restock(
     p_kind text, p_item text, p_label text, p_night text, p_delta bigint, p_maximum bigint, p_actor text,
     p_caller text, p_key text, p_operation text, p_fingerprint text,

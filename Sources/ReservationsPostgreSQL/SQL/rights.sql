@@ -1,5 +1,6 @@
--- Gives what an upgrade has added the owner and the rights of what was there. Without this, a database that withholds EXECUTE from
--- PUBLIC would stop selling, and after an administrator's upgrade the owner could not do the next one.
+-- Gives the objects that an upgrade has added the same owner and privileges as the existing ones. Without this, a
+-- database that withholds EXECUTE from PUBLIC would stop selling, and after an upgrade by an administrator the owner
+-- could not run the next one.
 -- The setting `reservations.existing` lists the functions and tables from before the migration.
 
 DO $$
@@ -8,10 +9,11 @@ DECLARE
     here CONSTANT oid := (SELECT n.oid FROM pg_namespace n WHERE n.nspname = current_schema());
     me CONSTANT oid := (SELECT r.oid FROM pg_roles r WHERE r.rolname = current_user);
     owner CONSTANT regrole := (SELECT c.relowner FROM pg_class c WHERE c.oid = 'bucket'::regclass);
-    -- They run with their owner's rights, so they need an explicit grant.
+    -- These functions run with their owner's privileges, so callers need an explicit grant.
     definers CONSTANT regprocedure[] := ARRAY[
         'confirm_reservations(uuid[], text, text, boolean)', 'cancel_reservations(uuid[], text)', 'return_reservations(uuid[], text)'];
-    -- Those who may sell or read. The other functions run with their caller's rights, so EXECUTE gives nobody more power.
+    -- The roles that may sell or read. The other functions run with their caller's privileges, so granting EXECUTE on
+    -- them gives no extra access.
     callers CONSTANT text[] := ARRAY(
         SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
         FROM pg_proc p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
@@ -21,7 +23,7 @@ DECLARE
 BEGIN
     FOREACH definer IN ARRAY definers LOOP
         IF definer <> ALL (existing) THEN
-            -- Default privileges may have given it to others, too.
+            -- Default privileges may also have granted EXECUTE to other roles.
             EXECUTE format('REVOKE EXECUTE ON FUNCTION %s FROM %s', definer, array_to_string(ARRAY['PUBLIC'] || ARRAY(
                 SELECT a.grantee::regrole::text FROM pg_proc p, aclexplode(p.proacl) a
                 WHERE p.oid = definer AND a.grantee NOT IN (0, p.proowner)), ', '));
@@ -42,7 +44,8 @@ BEGIN
             BEGIN
                 EXECUTE format('ALTER %s OWNER TO %s', added, owner);
             EXCEPTION WHEN insufficient_privilege THEN
-                -- The owner may not create anything in this schema, so it cannot be the one who upgrades.
+                -- The owner may not create objects in this schema, so it never runs upgrades and need not own the new
+                -- ones.
                 NULL;
             END;
         END IF;

@@ -1,8 +1,9 @@
--- Locking buckets, so that one that another transaction keeps locked delays no buyer of another item.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Locks buckets in such a way that a bucket that another transaction keeps locked does not delay buyers of other items.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Makes the batch that follows in this transaction leave out the members whose buckets or holders are locked. Keys cannot be
--- skipped, so the batch waits a moment for them. It is a setting, because released programs call the functions as they are.
+-- Makes the next batch in this transaction leave out the members whose buckets or holders are locked. Keys cannot be
+-- skipped, so the batch waits briefly for them. This is a setting and not a parameter, because released programs depend
+-- on the functions' signatures.
 CREATE OR REPLACE FUNCTION skip_locked_rows() RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     value text;
@@ -16,8 +17,8 @@ CREATE OR REPLACE FUNCTION skips_locked_rows() RETURNS boolean LANGUAGE sql STAB
     SELECT coalesce(current_setting('reservations.skips_locked', true) = 'on', false)
 $$;
 
--- The same as `skip_locked_rows`, and the batch first waits up to p_wait for its turn. Popular rows are nearly always locked by
--- some batch, so batches that did not take turns would skip most of their members.
+-- Like `skip_locked_rows`, but the batch first waits up to p_wait for its turn. Popular rows are nearly always locked
+-- by some batch, so batches that did not take turns would skip most of their members.
 CREATE OR REPLACE FUNCTION request_turn(p_wait text, p_slow_transaction text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     PERFORM skip_locked_rows(), set_config('reservations.turn_wait', p_wait, true),
@@ -36,8 +37,9 @@ CREATE OR REPLACE FUNCTION turn_holder() RETURNS text LANGUAGE sql AS $$
         AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database())
 $$;
 
--- Takes the turn, before any other lock. It only saves work, so after a timeout the batch goes on without it. The client passes
--- the transaction that had it then to its next `request_turn`, so that one with a silent connection is waited for only once.
+-- Takes the turn, an advisory lock that lets one batch run at a time. Call this before taking any other lock. The turn
+-- is only an optimization, so after a timeout the batch continues without it. The client passes the transaction that
+-- blocked it to its next `request_turn`, so that it waits only once for a transaction whose connection has gone silent.
 -- The SET clause restores the lock timeout at the end.
 CREATE OR REPLACE FUNCTION take_turn() RETURNS void LANGUAGE plpgsql SET lock_timeout = '20ms' AS $$
 DECLARE
@@ -54,7 +56,7 @@ EXCEPTION WHEN lock_not_available THEN
 END
 $$;
 
--- Locks the buckets that are free, and returns the others.
+-- Locks the buckets that no other transaction has locked, and returns the rest.
 CREATE OR REPLACE FUNCTION lock_free_buckets(p_ids bigint[]) RETURNS bigint[] LANGUAGE plpgsql
     SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
@@ -64,7 +66,7 @@ BEGIN
 END
 $$;
 
--- Locks all these buckets if that takes only a moment, and else none.
+-- Locks all these buckets if that takes only a moment. Otherwise it locks none and returns false.
 CREATE OR REPLACE FUNCTION lock_buckets_briefly(p_ids bigint[]) RETURNS boolean LANGUAGE plpgsql SET lock_timeout = '50ms' AS $$
 BEGIN
     PERFORM FROM bucket b WHERE b.id = ANY (p_ids) ORDER BY b.id FOR NO KEY UPDATE;
@@ -74,7 +76,7 @@ EXCEPTION WHEN lock_not_available THEN
 END
 $$;
 
--- The buckets among these that another transaction has locked. The exception rolls back the locks that it takes to find out.
+-- Returns those of the buckets that another transaction has locked. The exception releases the locks taken to find out.
 CREATE OR REPLACE FUNCTION locked_buckets(p_ids bigint[]) RETURNS bigint[] LANGUAGE plpgsql AS $$
 DECLARE
     missed bigint[];
@@ -86,8 +88,8 @@ EXCEPTION WHEN SQLSTATE 'RS004' THEN
 END
 $$;
 
--- Call this before you lock buckets of several items. It waits for each one that is locked, and holds none meanwhile:
--- otherwise the buyers of the other items would wait, too.
+-- Call this before you lock buckets of several items. It waits for each locked bucket without holding any of the
+-- others, so that the buyers of the other items do not have to wait too.
 CREATE OR REPLACE FUNCTION await_buckets(p_ids bigint[]) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     wanted bigint;

@@ -1,7 +1,7 @@
 -- The locations of seats, and which seats are free.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- In the transaction of `set_stock`, and behind it.
+-- Call this after `set_stock`, in the same transaction.
 CREATE OR REPLACE FUNCTION set_locations(
     p_items text[], p_labels text[], p_sections text[], p_rows text[], p_numbers text[], p_places int[], p_orders int[], p_ranks int[]
 ) RETURNS void LANGUAGE plpgsql AS $$
@@ -18,8 +18,9 @@ BEGIN
 END
 $$;
 
--- Labels, separated by line feeds. With p_since, only of the seats that the ledger names after that entry, and of overdue ones.
--- Without it, or after more than p_most entries, `free` has all free seats and `taken` is NULL. STABLE, and so one snapshot.
+-- Returns the labels of free and taken seats, separated by line feeds. With p_since, it covers only the seats that have
+-- a later ledger entry or an overdue hold. Without p_since, or if more than p_most entries follow it, `free` lists all
+-- free seats and `taken` is NULL. The function is STABLE, so that it sees one snapshot.
 CREATE OR REPLACE FUNCTION seat_availability(
     p_item text, p_since bigint, p_most bigint, OUT free text, OUT taken text, OUT resume bigint, OUT layout bigint
 ) LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
@@ -52,7 +53,7 @@ BEGIN
         WHERE b.item = p_item AND b.kind = 'seat';
     END IF;
     -- Entries are numbered before they commit. So the next read begins before the first recent gap, which may still be filled.
-    -- What a slower transaction has changed is found by the complete reads that `Hall` repeats.
+    -- Changes by a slower transaction are found by the full reads that `Hall` makes periodically.
     SELECT coalesce(min(g.before), newest) INTO resume FROM (
         SELECT e.sequence, e.at, lag(e.sequence, 1, p_since) OVER (ORDER BY e.sequence) AS before
         FROM ledger e WHERE e.sequence > p_since AND e.sequence <= newest

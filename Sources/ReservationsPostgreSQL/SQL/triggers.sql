@@ -1,7 +1,8 @@
--- The functions that triggers call. Made before the tables.
--- A statement ends with a semicolon before an empty line; a function's body has no empty lines.
+-- The trigger functions. They are created before the tables.
+-- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- The one exception is `erase_holder`: run by the table's owner, it may change the holder or the actor, and nothing else.
+-- Refuses every change, except in `erase_holder`: when the table's owner runs that, only the holder or actor may
+-- change.
 CREATE OR REPLACE FUNCTION refuse_change() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     IF TG_OP = 'UPDATE' AND TG_TABLE_NAME IN ('reservation', 'ledger') AND current_setting('reservations.erasing', true) = 'on' THEN
@@ -16,9 +17,9 @@ BEGIN
 END
 $$;
 
--- A new line is of a bucket that is there, and exclusive if that is a seat. Tables are named with this schema: another
--- writer may have another search_path, or a table of the same name. The library's functions say when the line ends; for other
--- writers it is looked up.
+-- Checks that a new line's bucket exists, and that the line is exclusive exactly if the bucket is a seat. Table names
+-- are qualified, because another writer may have a different search_path or a table of the same name. The library's
+-- functions set the line's expiry. For other writers it is copied from the reservation.
 DO $do$ BEGIN EXECUTE format($$
 CREATE OR REPLACE FUNCTION check_new_line() RETURNS trigger LANGUAGE plpgsql AS $body$
 BEGIN
@@ -34,7 +35,7 @@ END
 $body$
 $$, current_schema()); END $do$;
 
--- A hold that is extended takes its lines along.
+-- When a hold is extended, copies its new expiry to its lines.
 DO $do$ BEGIN EXECUTE format($$
 CREATE OR REPLACE FUNCTION copy_end() RETURNS trigger LANGUAGE plpgsql AS $body$
 BEGIN
@@ -44,8 +45,8 @@ END
 $body$
 $$, current_schema()); END $do$;
 
--- A line is sold and ends with its reservation, not before it. (The state of a new line is only checked by the audit: a
--- lookup here would cost a hot item more than it is worth.)
+-- A line may be sold or ended only after its reservation is. Only the audit checks the state of a new line, because a
+-- lookup on insert would slow down a popular item too much.
 DO $do$ BEGIN EXECUTE format($$
 CREATE OR REPLACE FUNCTION check_line_state() RETURNS trigger LANGUAGE plpgsql AS $body$
 BEGIN

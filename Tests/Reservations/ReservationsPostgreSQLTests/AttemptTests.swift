@@ -3,7 +3,7 @@ import Reservations
 import ReservationsPostgreSQL
 import Testing
 
-@Suite("How often the store asks the database", .timeLimit(.minutes(5)))
+@Suite("The number of attempts that the PostgreSQL store reports", .timeLimit(.minutes(5)))
 struct AttemptTests {
     private static func claim() -> Claim {
         Claim(
@@ -11,19 +11,21 @@ struct AttemptTests {
             totalHold: .seconds(60), maximumLiveHolds: nil, request: nil)
     }
 
-    @Test("Once for a plain claim")
+    @Test("An uncontended claim takes one attempt, whether it is granted or refused")
     func once() async throws {
         try await withStore { store in
             _ = try await store.restock(StockChange(bucket: .counted("a"), delta: 1, actor: "stock"))
             #expect(try await store.attempt(Self.claim(), by: .atomic).attempts == 1)
-            #expect(try await store.attempt(Self.claim(), by: .atomic).attempts == 1, "one that is short")
+            #expect(
+                try await store.attempt(Self.claim(), by: .atomic).attempts == 1,
+                "a claim that is refused for lack of stock")
         }
     }
 
-    @Test("Each look counts when others are faster every time")
+    @Test("A claim that loses every race fails as busy, and reports all five attempts")
     func looks() async throws {
         try await withStore { store in
-            // As though the update found each time that what the look had seen is gone.
+            // Simulates that every update finds the units that it had just read already taken.
             _ = try await store.client.query(
                 """
                 CREATE FUNCTION always_faster() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -41,7 +43,7 @@ struct AttemptTests {
         }
     }
 
-    @Test("Never when there is no connection")
+    @Test("A claim reports zero attempts if the store cannot connect or is closed")
     func never() async throws {
         let store = try PostgreSQLReservationStore(url: "postgresql://nobody@127.0.0.1:1/nothing")
         let error = await #expect(throws: StoreError.self) { try await store.attempt(Self.claim(), by: .atomic) }

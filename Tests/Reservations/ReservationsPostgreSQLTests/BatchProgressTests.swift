@@ -2,7 +2,7 @@ import Testing
 
 @testable import ReservationsPostgreSQL
 
-@Suite("The answers of a pipeline")
+@Suite("The results of a libpq pipeline")
 struct BatchProgressTests {
     private let rows = Rows(columnCount: 1, values: ["1"], affected: 1)
     private let error = DatabaseError(.server, "no")
@@ -20,7 +20,7 @@ struct BatchProgressTests {
         }
     }
 
-    @Test("all goes well")
+    @Test("A pipeline whose steps all succeed returns one result per executed statement")
     func success() {
         let told = run(
             [.prepare(sql: "a", name: "s1"), .execute, .execute, .synchronize],
@@ -31,7 +31,7 @@ struct BatchProgressTests {
         #expect(told == ["proceed", "prepared s1", "proceed", "proceed", "proceed", "proceed", "success 2"])
     }
 
-    @Test("an error skips the rest, and is the answer of all")
+    @Test("An error skips the remaining steps and fails the whole pipeline")
     func failure() {
         let told = run(
             [.execute, .prepare(sql: "a", name: "s1"), .execute, .synchronize],
@@ -41,14 +41,14 @@ struct BatchProgressTests {
         #expect(!told.contains("confused"))
     }
 
-    @Test("an error at the commit itself is the answer, although each step had succeeded")
+    @Test("An error at the commit fails the pipeline, although every step succeeded")
     func commitFails() {
         let told = run(
             [.execute, .synchronize], [.rows(rows), .endOfStep, .failed(error), .endOfStep, .synchronized])
         #expect(told.last == "failure no")
     }
 
-    @Test("what nobody asked for is noticed")
+    @Test("A result that matches no pending step is detected")
     func confusion() {
         #expect(run([.execute, .synchronize], [.synchronized]) == ["confused"])
         #expect(run([.execute, .synchronize], [.endOfStep]) == ["confused"])

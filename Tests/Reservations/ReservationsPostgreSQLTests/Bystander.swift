@@ -2,7 +2,7 @@ import ReservationStoreConformance
 import ReservationsPostgreSQL
 import TestSupport
 
-/// Keeps a transaction open, and sees who waits meanwhile.
+/// Keeps a transaction open, and observes which calls wait meanwhile.
 struct Bystander {
     let client: PostgreSQLClient
 
@@ -17,7 +17,7 @@ struct Bystander {
         }.get()
     }
 
-    /// Returns when the call waits in the server for this event, or has ended without doing so.
+    /// Starts the call, and returns once it waits for this event in the server, or has ended without waiting.
     func start<Value: Sendable>(
         until event: String, _ call: @escaping @Sendable () async throws -> Value
     ) async throws -> Task<Value, any Error> {
@@ -28,7 +28,9 @@ struct Bystander {
         }
         let sql =
             "SELECT 1 FROM pg_stat_activity WHERE wait_event = $1 AND application_name = current_setting('application_name')"
-        try await waitUntil("it waits for \(event)") { try await client.query(sql, [event]).count + ended.value > 0 }
+        try await waitUntil("the call waits for \(event)") {
+            try await client.query(sql, [event]).count + ended.value > 0
+        }
         return task
     }
 }

@@ -2,24 +2,28 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-/// Each test runs its cases one after the other, so that the shared server has connections for all that run at once.
+/// Each test runs its cases serially, so that concurrent tests do not exhaust the shared server's connections.
 @Suite("The PostgreSQL store", .timeLimit(.minutes(10)))
 struct ConformanceTests {
-    @Test("It keeps the contract", .serialized, arguments: StoreConformance.storeChecks)
+    @Test("The PostgreSQL store meets the store contract", .serialized, arguments: StoreConformance.storeChecks)
     func contract(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("It keeps the contracts of orders and inventory", .serialized, arguments: StoreConformance.shopChecks)
+    @Test(
+        "The PostgreSQL store meets the contracts for orders and inventory", .serialized,
+        arguments: StoreConformance.shopChecks)
     func shop(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("Its audit finds orders that were broken by hand", .serialized, arguments: Forgery.allCases)
+    @Test(
+        "The PostgreSQL store's audit finds orders that were corrupted with SQL", .serialized,
+        arguments: Forgery.allCases)
     func audit(forgery: Forgery) async throws {
         try await withStore { store in
             try await forgery.expectFound(Rig(PostgreSQLHarness(postgres: store))) { _ in
@@ -28,14 +32,18 @@ struct ConformanceTests {
         }
     }
 
-    @Test("It keeps the contract of batches", .serialized, arguments: StoreConformance.batchingStoreChecks)
+    @Test(
+        "The PostgreSQL store meets the contract for batches", .serialized,
+        arguments: StoreConformance.batchingStoreChecks)
     func batches(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("The failure catalogue of distributed locks", .serialized, arguments: StoreConformance.lockChecks)
+    @Test(
+        "The PostgreSQL store withstands the known failures of distributed locks", .serialized,
+        arguments: StoreConformance.lockChecks)
     func lockCatalogue(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig(.locked) { try await check.run($0) }

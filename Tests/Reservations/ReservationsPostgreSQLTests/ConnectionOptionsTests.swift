@@ -10,7 +10,7 @@ struct ConnectionOptionsTests {
         return Dictionary(pairs) { _, _ in "twice" }
     }
 
-    @Test("a name is given to libpq with all its addresses, so that libpq looks nothing up")
+    @Test("Each host name is passed to libpq with all its addresses, so that libpq resolves nothing itself")
     func addresses() throws {
         let url = "postgresql://a:b@one,two:7/shop?sslmode=verify-full"
         #expect(try ConnectionOptions(url).namesToResolve == ["one", "two"])
@@ -27,7 +27,7 @@ struct ConnectionOptionsTests {
     }
 
     @Test(
-        "a newer protection reaches libpq, or the error asks for a libpq that knows it",
+        "A newer security option is passed to libpq, or the error says that it needs a newer libpq",
         arguments: [("require_auth", "scram-sha-256"), ("sslcertmode", "require"), ("sslnegotiation", "direct")])
     func newerKeywords(keyword: String, value: String) {
         for url in ["postgresql://h/d?\(keyword)=\(value)", "host=h \(keyword)=\(value)"] {
@@ -40,7 +40,8 @@ struct ConnectionOptionsTests {
         }
     }
 
-    @Test("any address can be the first, with its name and its port", arguments: [0, 1, 2, 3, 5])
+    @Test(
+        "The address list can start at any address, and each keeps its host name and port", arguments: [0, 1, 2, 3, 5])
     func firstAddress(first: Int) throws {
         let options = try ConnectionOptions("postgresql://one:5,two:7/shop")
         let pairs = options.connectKeywords(
@@ -53,7 +54,7 @@ struct ConnectionOptionsTests {
         #expect(["host", "hostaddr", "port"].map { found[$0] } == expected[first % 3])
     }
 
-    @Test("sockets and given addresses need no look-up")
+    @Test("Unix sockets and explicit addresses need no name resolution")
     func noNames() throws {
         #expect(try ConnectionOptions("host=/run/pg dbname=a").namesToResolve.isEmpty)
         #expect(try ConnectionOptions("hostaddr=10.0.0.1 host=name").namesToResolve.isEmpty)
@@ -63,7 +64,7 @@ struct ConnectionOptionsTests {
     }
 
     @Test(
-        "what this client decides, and what would decide for it, cannot be set",
+        "Options that the client sets itself, or that could override its settings, are refused",
         arguments: ["service", "replication", "client_encoding"])
     func forbidden(keyword: String) {
         let error = #expect(throws: DatabaseError.self) { try ConnectionOptions("postgresql://h/d?\(keyword)=1") }
@@ -72,7 +73,7 @@ struct ConnectionOptionsTests {
     }
 
     @Test(
-        "nonsense is refused without being quoted",
+        "An invalid URL is refused, and the error does not quote its password",
         arguments: [
             "postgresql://s3cret@h:99999/d", "postgresql://s3cret@h:http/d", "postgresql://[s3cret", "s3cret",
             "host=a,b,c port=1,2 password=s3cret", "postgresql://h/d?sslmod=s3cret", "postgresql://s3cret@h/\0d",
@@ -84,7 +85,7 @@ struct ConnectionOptionsTests {
         #expect(error?.message.contains("s3cret") == false)
     }
 
-    @Test("options, and what has them, show where the server is and no credentials, however they are printed")
+    @Test("Printed or dumped options and configurations show the server but no credentials")
     func redaction() throws {
         let options = try ConnectionOptions("postgresql://clerk:s3cret@db.internal/d?sslpassword=s3cret")
         let client = ClientConfiguration(options: options, schema: "shop")
@@ -96,14 +97,14 @@ struct ConnectionOptionsTests {
         }
     }
 
-    @Test("what the environment might fill in is said")
+    @Test("Options that libpq could take from the environment are set explicitly")
     func explicit() throws {
         let found = try keywords("host=/run/pg dbname=a")
         #expect(["hostaddr", "options", "replication"].map { found[$0] } == ["", "", ""])
         #expect(found["port"]?.isEmpty == false)
     }
 
-    @Test("the URL decides where and how to connect, and not the environment")
+    @Test("Environment variables do not override the URL, and PGSERVICE is refused")
     func environment() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
         let worker = try WorkerProcess(["hostile-environment", cluster.socketURL])
@@ -112,12 +113,12 @@ struct ConnectionOptionsTests {
         #expect(lines.last?.hasPrefix("invalidURL The environment sets PGSERVICE") == true)
     }
 
-    @Test("a location has neither user nor password")
+    @Test("`location` contains neither the user nor the password")
     func location() throws {
         #expect(try ConnectionOptions("postgresql://me:s3cret@db:7/shop").location == "db:7")
     }
 
-    @Test("a SQLSTATE is found in libpq's words, in any language")
+    @Test("The SQLSTATE is extracted from libpq's error text in any language")
     func serverError() {
         let text = """
             connection to server at "127.0.0.1", port 5 failed: FATAL:  28P01: password authentication failed for user "a"
@@ -129,7 +130,7 @@ struct ConnectionOptionsTests {
         #expect(LibPQ.serverError(in: ":  12345:") == nil)
     }
 
-    @Test("a URL as providers hand it out works, and does not change the store's own settings")
+    @Test("A typical provider's URL works, and does not override the store's own settings")
     func providers() async throws {
         let url = try await PostgreSQLTestCluster.shared.value.url
         let query = "connect_timeout=50&options=-c%20work_mem%3D7MB%20-c%20search_path%3Dpublic"
@@ -140,7 +141,7 @@ struct ConnectionOptionsTests {
     }
 
     @Test(
-        "what it cannot take is named",
+        "The error for an unsupported or invalid URL parameter says what is wrong",
         arguments: [("pgbouncer=true", "pgbouncer="), ("connect_timeout=soon", "whole number")])
     func advice(query: String, words: String) {
         let error = #expect(throws: DatabaseError.self) { try ConnectionOptions("postgresql://127.0.0.1:1/d?\(query)") }

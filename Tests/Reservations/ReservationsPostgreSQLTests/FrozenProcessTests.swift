@@ -6,7 +6,7 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-@Suite("Beside a frozen process, on PostgreSQL", .serialized, .timeLimit(.minutes(5)))
+@Suite("A frozen process with PostgreSQL", .serialized, .timeLimit(.minutes(5)))
 struct FrozenProcessTests {
     enum Write: CaseIterable {
         case sweep, confirmations, holds, stock, stockWithTerms
@@ -38,7 +38,7 @@ struct FrozenProcessTests {
         }
     }
 
-    @Test("The server holds no rows while it sends a large answer to a frozen process", arguments: Write.allCases)
+    @Test("The server holds no row locks while it sends a large result to a frozen process", arguments: Write.allCases)
     func largeAnswer(_ write: Write) async throws {
         let url = try await PostgreSQLTestCluster.shared.value.socketURL
         let settings = ["application_name": freshSchema()]
@@ -67,7 +67,7 @@ struct FrozenProcessTests {
                 try await waitUntil("the server waits for the frozen process") {
                     try await client.query(active + " AND wait_event IS DISTINCT FROM 'ClientWrite'").count == 0
                 }
-                // A transaction that is idle has a timeout.
+                // Idle transactions need no check, because they time out.
                 #expect(
                     try await client.query(active + " AND coalesce(backend_xid, backend_xmin) IS NOT NULL").count == 0)
                 thaw.signal()
@@ -103,7 +103,7 @@ struct FrozenProcessTests {
         }
     }
 
-    @Test("Under `locked`, a repetition does not wait for the locks of a frozen process")
+    @Test("Under `locked`, a repeated request does not wait for the locks of a frozen process")
     func repetitions() async throws {
         await #expect(throws: Never.self) { try await withRig(.locked, TroubleChecks.repetitionsTakeNoLock) }
     }

@@ -5,8 +5,9 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-/// No lock times out here, and the other transaction ends only after the calls that are tested: one that waited for it would never end.
-@Suite("Beside rows that stay locked", .serialized, .timeLimit(.minutes(5)))
+/// Locks do not time out here, and the other transaction ends only after the tested calls. A call that waited for it
+/// would hang.
+@Suite("Calls while another transaction keeps rows locked", .serialized, .timeLimit(.minutes(5)))
 struct LockedRowTests {
     private static let lock = "SELECT FROM bucket WHERE item LIKE 'locked%' FOR UPDATE"
 
@@ -17,7 +18,7 @@ struct LockedRowTests {
             request: RequestKey(caller: holder, key: "click", operation: "reserve", fingerprint: "f"))
     }
 
-    @Test("A skipped bucket is neither free nor sold out, and takes no units from its neighbours")
+    @Test("A batch neither grants nor refuses claims on a skipped bucket, and takes no units from neighbouring buckets")
     func skipped() async throws {
         try await withPatientShop { shop, store, bystander in
             var stocked: [Bucket] = []
@@ -36,7 +37,7 @@ struct LockedRowTests {
     }
 
     @Test(
-        "A batch of several items does not wait for a holder or a key",
+        "A batch of several items does not wait for a locked holder or key",
         arguments: [
             "SELECT pg_advisory_xact_lock(holder_lock('ann'))",
             "SELECT begin_request('ann', 'click', 'reserve', 'f', gen_random_uuid(), NULL)",
@@ -51,7 +52,7 @@ struct LockedRowTests {
         }
     }
 
-    @Test("A batch of confirmations leaves out those of a locked bucket, and the sweeper passes over it")
+    @Test("A batch of confirmations and the sweeper both skip the holds on a locked bucket")
     func confirmationsAndSweeper() async throws {
         try await withPatientShop { shop, store, bystander in
             let items = [try await shop.stock("locked", 9), try await shop.stock("free", 9)]
@@ -73,21 +74,21 @@ struct LockedRowTests {
     }
 
     @Test(
-        "More locked items than connections delay no buyer of another item",
+        "Buyers of an unlocked item are not delayed, even if more items are locked than there are connections",
         arguments: ["hold", "confirm", "cancel", "return", "change", "restock"])
     func manyLocked(call: String) async throws {
         try await withPatientShop { shop, _, bystander in
             let free = try await shop.stock("free", 99)
             var holds: [Reservation] = []
             for number in 0..<25 {
-                // The carts have the free item, too, and lock it first.
+                // Each cart also contains the unlocked item, which comes first in lock order.
                 let lines = [Line(free), Line(try await shop.stock("locked \(number)", 9))]
                 let hold = try await shop.service.reserve(lines, for: "buyer \(number)", key: "first")
                 holds.append(call == "return" ? try await shop.confirm(hold) : hold)
             }
             let blocked = try await bystander.during([Self.lock], commits: false) { [holds] in
                 let tasks = holds.map { hold in Task { try await Self.perform(call, on: hold, in: shop.service) } }
-                try await waitUntil("the connections for waiting are taken") {
+                try await waitUntil("blocked calls use all connections that may wait for rows") {
                     let sql =
                         "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND application_name = current_setting('application_name')"
                     return try await bystander.client.query(sql).affected >= 6
@@ -133,7 +134,7 @@ struct LockedRowTests {
         }
     }
 
-    @Test("An expired cart with a locked bucket keeps no other expired hold from being released")
+    @Test("An expired hold on a locked bucket does not keep other expired holds from being released")
     func expiredCart() async throws {
         try await withPatientShop { shop, _, bystander in
             let free = try await shop.stock("free", 2)
@@ -146,7 +147,7 @@ struct LockedRowTests {
         }
     }
 
-    @Test("Until the schema is migrated, batches have one item")
+    @Test("Until the schema is migrated, each batch covers only one item")
     func notMigrated() async throws {
         try await withPatientShop { shop, store, _ in
             _ = try await store.client.query("DROP FUNCTION skip_locked_rows, function_revision")
@@ -158,7 +159,9 @@ struct LockedRowTests {
         }
     }
 
-    @Test("A hall sees the seats that a slow transaction has put on sale, or taken off", arguments: [true, false])
+    @Test(
+        "The choice of best seats notices seats that a slow transaction has put on sale or withdrawn",
+        arguments: [true, false])
     func slowImport(isAdding: Bool) async throws {
         try await withPatientShop { shop, store, bystander in
             let other = try await shop.stock("other", 9)
@@ -179,7 +182,8 @@ struct LockedRowTests {
                 FROM generate_series(100, 139) n
                 """
             try await bystander.during([change], commits: true) {
-                // An entry behind the gap, as old as a slow transaction makes it. A refusal then moves the hall's cursor.
+                // Add a ledger entry after the gap, dated as if the transaction were slow. The refused request then
+                // moves the hall's cursor past the gap.
                 _ = try await store.client.query(
                     "INSERT INTO ledger (bucket_id, phase, kind, actor, at) SELECT id, 0, 'stock', 'x', now() - interval '9 s' FROM bucket WHERE item = $1",
                     [other.item])

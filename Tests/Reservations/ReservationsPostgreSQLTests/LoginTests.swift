@@ -19,7 +19,7 @@ struct LoginTests {
         case providerHangs = "longer than"
     }
 
-    @Test("With several servers, each gets the credentials that were asked for it")
+    @Test("With several servers, the client uses the credentials that the provider returned for each one")
     func severalServers() async throws {
         let live = "127.0.0.1:\(try await PostgreSQLTestCluster.shared.value.port)"
         let configure = { (configuration: inout PostgreSQLReservationStore.Configuration) in
@@ -31,7 +31,7 @@ struct LoginTests {
         }
     }
 
-    @Test("Calls and the feed go on after the login has failed, and no secret is logged", arguments: Trouble.allCases)
+    @Test("Calls and the feed recover after a failed login, and no secret is logged", arguments: Trouble.allCases)
     func outageInRealTime(trouble: Trouble) async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
         let log = InMemoryLogHandler()

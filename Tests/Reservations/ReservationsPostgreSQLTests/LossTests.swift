@@ -5,8 +5,7 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-/// State that is gone: stock that is not there, and servers that come back with less than they had.
-@Suite("What is lost sells nothing", .serialized, .timeLimit(.minutes(5)))
+@Suite("Missing stock and lost server data cause no oversell", .serialized, .timeLimit(.minutes(5)))
 struct LossTests {
     private static let (shirt, cap) = (Bucket.counted("shirt"), Bucket.counted("cap"))
     private static let rules: [ClaimRule] = [
@@ -27,7 +26,9 @@ struct LossTests {
         -> Reservation
     {
         let outcome = try await store.claim(claim([Line(bucket)], by: holder), by: .atomic)
-        guard case .held(let reservation) = outcome else { throw StoreError(.failed, "It came to \(outcome).") }
+        guard case .held(let reservation) = outcome else {
+            throw StoreError(.failed, "Unexpected outcome: \(outcome).")
+        }
         return reservation
     }
 
@@ -39,7 +40,7 @@ struct LossTests {
             Resolution(id: id, holder: nil, kind: kind, replacement: replacement, actor: "test"))
     }
 
-    @Test("stock that was never there is not there: every rule refuses, and nothing is made up")
+    @Test("Every rule refuses a claim for a bucket that does not exist, and creates nothing")
     func neverThere() async throws {
         try await withStore { store in
             try await stock(store, Self.shirt, 5)
@@ -50,7 +51,7 @@ struct LossTests {
                         #expect(shortages.map(\.bucket) == [Self.cap])
                         #expect(shortages.map(\.state) == [nil])
                     } else {
-                        // Of a bucket that is not there no version is right.
+                        // No version matches a bucket that does not exist.
                         #expect(outcome == .versionConflict)
                         #expect(rule == .optimistic(versions: [Self.shirt: 1, Self.cap: 0]))
                     }
@@ -66,13 +67,13 @@ struct LossTests {
         }
     }
 
-    @Test("stock that vanishes beneath its holds: they cannot be sold, and what comes back is only what is brought")
+    @Test("Holds on a deleted bucket cannot be confirmed, and restocking it adds only the new units")
     func vanished() async throws {
         try await withStore { store in
             try await stock(store, Self.cap, 5)
             let (held, overdue) = (try await hold(store, Self.cap), try await hold(store, Self.cap))
             try await PostgreSQLHarness(postgres: store).age(overdue.id, by: .seconds(700))
-            // Past the triggers, as after a restoration of some tables and not of others.
+            // Bypass the triggers, as a restore of only some tables would.
             _ = try await store.client.run(
                 [
                     Statement("SET LOCAL session_replication_role = replica"),
@@ -80,7 +81,7 @@ struct LossTests {
                 ], mayCommit: true)
             for rule in Self.rules {
                 guard case .held = try await store.claim(claim([Line(Self.cap)]), by: rule) else { continue }
-                Issue.record("\(rule) holds what is not there.")
+                Issue.record("\(rule) granted a hold on a deleted bucket.")
             }
             for (id, replacement) in [(held.id, nil), (overdue.id, ReservationID.make())] {
                 let error = await #expect(throws: StoreError.self) {
@@ -91,7 +92,7 @@ struct LossTests {
             let rules = Set(try await store.audit(grace: .zero).findings.map(\.rule))
             #expect(rules.isSuperset(of: [.lines, .ledger]))
             guard case .done = try await resolve(store, .cancel, held.id) else {
-                Issue.record("The hold cannot be ended.")
+                Issue.record("The hold could not be cancelled.")
                 return
             }
             try await stock(store, Self.cap, 2)
@@ -100,7 +101,7 @@ struct LossTests {
         }
     }
 
-    @Test("a Redis that forgets its locks and tokens after a confirmation: the rows still count")
+    @Test("If Redis loses its locks and tokens after a confirmation, the sale remains and nothing is oversold")
     func forgetfulRedis() async throws {
         try await RedisTestServer.with { redis in
             try await withStore { store in
@@ -126,7 +127,7 @@ struct LossTests {
                     }
                     return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
                 }
-                // Two holders of one lock, with one token or with a smaller one than was there.
+                // Simulate two holders of one lock, first with the same token and then with one below the fence.
                 for _ in 0..<3 {
                     let same = try await store.claim(claim([Line(Self.shirt)]), by: .fenced(token: .max))
                     if case .short = same { continue }
@@ -135,7 +136,7 @@ struct LossTests {
                 let stale = try await store.claim(
                     claim([Line(Self.cap), Line(Self.shirt)]), by: .fenced(token: fence - 1))
                 guard case .staleFence = stale else {
-                    Issue.record("It came to \(stale).")
+                    Issue.record("Unexpected outcome: \(stale).")
                     return
                 }
                 let states = try await store.states(of: [Self.shirt])
@@ -148,14 +149,14 @@ struct LossTests {
         }
     }
 
-    @Test("a PostgreSQL that is killed after a confirmation has it")
+    @Test("A confirmation survives when PostgreSQL is killed and restarted")
     func killed() async throws {
         try await PostgreSQLTestCluster.with { cluster in
             try await withStore(url: cluster.url) { store in
                 try await stock(store, Self.shirt, 1)
                 let sale = try await hold(store, Self.shirt)
                 guard case .done = try await resolve(store, .confirm, sale.id) else {
-                    Issue.record("It cannot be confirmed.")
+                    Issue.record("The hold could not be confirmed.")
                     return
                 }
                 try cluster.restart()
@@ -164,7 +165,7 @@ struct LossTests {
                     case .repeated = try await resolve(store, .confirm, sale.id),
                     case .short = try await store.claim(claim([Line(Self.shirt)]), by: .atomic)
                 else {
-                    Issue.record("It is not sold any more.")
+                    Issue.record("The sale was lost.")
                     return
                 }
             }
@@ -172,7 +173,7 @@ struct LossTests {
     }
 
     @Test(
-        "a PostgreSQL that comes back as an older copy: what it forgot can be asked for again, and nothing is oversold")
+        "After PostgreSQL is restored from an older copy, lost requests can be repeated and nothing is oversold")
     func olderCopy() async throws {
         try await PostgreSQLTestCluster.with { cluster in
             let (data, copy) = ("\(cluster.folder)/data", "\(cluster.folder)/copy")
@@ -197,7 +198,7 @@ struct LossTests {
                     case .done = try await resolve(store, .confirm, second.id),
                     case .short = try await store.claim(claim([Line(Self.shirt)], by: "cat"), by: .atomic)
                 else {
-                    Issue.record("What was forgotten is not as it was before.")
+                    Issue.record("Repeating the lost requests gave different results.")
                     return
                 }
                 let states = try await store.states(of: [Self.shirt])
@@ -207,13 +208,13 @@ struct LossTests {
         }
     }
 
-    /// Connections that broke with the server are found out by asking.
+    /// Retries until a query succeeds, because a broken connection is only detected when it is used.
     private func expectAnswer(_ store: PostgreSQLReservationStore) async throws {
         try await waitUntil("the server answers") { (try? await store.states(of: [Self.shirt])) != nil }
         #expect(Bool(true))
     }
 
-    /// Not with Foundation's `Process`, which leaks a reference now and then.
+    /// Avoids Foundation's `Process`, which occasionally leaks a reference.
     private static func run(_ program: String, _ arguments: [String]) async throws {
         let process = try SupervisedProcess(program, arguments)
         guard try await process.waitForExit() == 0 else {

@@ -4,15 +4,15 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// The connection breaks when a request was sent and nobody knows what became of it.
-@Suite("Answers that get lost", .timeLimit(.minutes(5)))
+/// The connection breaks after a request was sent, so its outcome is unknown.
+@Suite("Lost replies from PostgreSQL", .timeLimit(.minutes(5)))
 struct LostAnswerTests {
     enum Step: String, CaseIterable, Sendable {
         case reserve, confirm, cancel
 
         var function: String { self == .reserve ? "FROM claim_batch(" : "FROM resolve(" }
 
-        /// Always with the same key.
+        /// Every call for a step uses the same key.
         func perform(_ service: ReservationService, _ id: ReservationID?) async throws -> Reservation {
             switch self {
             case .reserve: return try await service.reserve([Line(.counted("shirt"))], for: "ann", key: "reserve")
@@ -38,7 +38,7 @@ struct LostAnswerTests {
         }
     }
 
-    /// One booking, in the state that the step leaves, and none besides.
+    /// Expects exactly one reservation, in the state that the step leaves it in.
     private func expectOne(_ step: Step, _ answer: Reservation, _ store: PostgreSQLReservationStore) async throws {
         let states = try await store.states(of: [.counted("shirt")])
         #expect(states.flatMap { [$0.held, $0.sold] } == step.counts)
@@ -50,9 +50,9 @@ struct LostAnswerTests {
         #expect(report.isClean)
     }
 
-    /// The connection is cut before the server has got the request, or after it has answered.
+    /// The connection is cut either before the server receives the request, or after it has replied.
     @Test(
-        "a step whose connection is cut once is asked again by itself, and done once",
+        "A call whose connection is cut once is retried automatically, and takes effect once",
         arguments: Step.allCases, [FaultProxy.Direction.requests, .replies])
     func cutOnce(step: Step, direction: FaultProxy.Direction) async throws {
         try await withProxy { proxy, store in
@@ -72,7 +72,7 @@ struct LostAnswerTests {
     }
 
     @Test(
-        "a step whose connections are all cut has an unknown outcome, and its key finds the one booking later",
+        "A call whose connection is cut every time has an unknown outcome, and a retry with its key takes effect once",
         arguments: Step.allCases, [FaultProxy.Direction.requests, .replies])
     func cutAlways(step: Step, direction: FaultProxy.Direction) async throws {
         try await withProxy { proxy, store in
@@ -91,7 +91,7 @@ struct LostAnswerTests {
         }
     }
 
-    @Test("claims that had been committed when the line broke are found done")
+    @Test("Claims that committed before the connection broke are replayed on retry")
     func foundDone() async throws {
         try await withProxy { proxy, store in
             let claims = (0..<4).map { claim(key: "click", by: "buyer \($0)") }
@@ -105,7 +105,7 @@ struct LostAnswerTests {
             for task in tasks { try await expectDoubt(task) }
             for claim in claims {
                 guard case .replayed(let found) = try await store.claim(claim, by: .atomic) else {
-                    Issue.record("What was committed is not found.")
+                    Issue.record("A committed claim was not replayed.")
                     return
                 }
                 #expect(found.id == claim.id)
@@ -115,14 +115,14 @@ struct LostAnswerTests {
         }
     }
 
-    @Test("claims that waited for a row when the server died are in doubt, and found not done")
+    @Test("Claims that waited for a row when the server died have an unknown effect, and a retry grants them")
     func foundUndone() async throws {
         try await PostgreSQLTestCluster.with { cluster in
             try await withStore(url: cluster.url, { $0.lockTimeout = .seconds(14) }) { store in
                 try await stock(store, 100)
                 let claims = (0..<5).map { claim(key: "click", by: "buyer \($0)") }
                 let tasks = Mutex<[Task<ClaimOutcome, any Error>]>([])
-                // The row is held, so that none of them can have been answered.
+                // Lock the row, so that none of the claims can finish.
                 let held = await #expect(throws: DatabaseError.self) {
                     try await store.client.withTransaction { (transaction) async throws(DatabaseError) in
                         _ = try await transaction.run("SELECT FROM bucket FOR NO KEY UPDATE")
@@ -138,7 +138,7 @@ struct LostAnswerTests {
                 for task in tasks.withLock({ $0 }) { try await expectDoubt(task) }
                 for claim in claims {
                     guard case .held = try await store.claim(claim, by: .atomic) else {
-                        Issue.record("What was never done is found done.")
+                        Issue.record("The retry of a claim that never committed was not granted.")
                         return
                     }
                 }
@@ -154,7 +154,7 @@ struct LostAnswerTests {
         #expect(error?.effect == .unknown)
     }
 
-    /// True once.
+    /// `take` returns true only the first time.
     private final class Once: Sendable {
         private let isTaken = Mutex(false)
 

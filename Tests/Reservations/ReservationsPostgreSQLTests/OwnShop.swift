@@ -5,7 +5,8 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-/// An application with tables of its own beside a store, set up as the manual says. Its role has no rights on the store's tables.
+/// An application with its own tables in the store's database, set up as the manual describes. Its role has no
+/// privileges on the store's tables.
 struct OwnShop: Sendable {
     let store: PostgreSQLReservationStore
     let shop: ShopChecker
@@ -35,7 +36,7 @@ struct OwnShop: Sendable {
         }
     }
 
-    /// The manual's block of SQL that has these words.
+    /// The SQL block in the manual that contains these words.
     static func recipe(_ words: String, in schema: String) throws -> String {
         let page = try readText(
             URL(filePath: #filePath).deletingLastPathComponent().path + "/../../../docs/own-database.md")
@@ -61,7 +62,7 @@ struct OwnShop: Sendable {
         "SELECT * FROM \(schema).\(kind)_reservations('{\(ids.map(\.description).joined(separator: ","))}', \(rest))"
     }
 
-    /// The rows as one text, or the SQLSTATE of the refusal.
+    /// The rows joined into one string, or the SQLSTATE if the statement fails.
     func answer(_ sql: String) async -> String {
         do {
             return try await client.query(sql).values.map { $0 ?? "NULL" }.joined(separator: " ")

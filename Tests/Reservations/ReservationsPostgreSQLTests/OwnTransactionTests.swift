@@ -4,9 +4,11 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-@Suite("In the shop's own transaction", .serialized, .timeLimit(.minutes(5)))
+@Suite("The SQL functions in an application's own transaction", .serialized, .timeLimit(.minutes(5)))
 struct OwnTransactionTests {
-    @Test("The manual's statement writes an order once, whoever confirms first, and none for a returned sale")
+    @Test(
+        "The manual's statement writes an order once, whether SQL or Swift confirms first, and none for a returned sale"
+    )
     func orders() async throws {
         try await OwnShop.with { own in
             let (shop, seats) = (own.shop, try await own.shop.seats(4))
@@ -99,7 +101,7 @@ struct OwnTransactionTests {
         }
     }
 
-    @Test("No setting leaks, and a temporary table does not stand in for the store's")
+    @Test("A call leaks no settings, and a caller's temporary table does not shadow the store's table")
     func settings() async throws {
         try await OwnShop.with { own in
             let hold = try await own.shop.hold(Line(own.shop.stock("shirt", 1, limit: 1)))
@@ -115,7 +117,7 @@ struct OwnTransactionTests {
     }
 
     @Test(
-        "An open transaction delays only its item, and the feed and the best seats see its end",
+        "An open transaction delays only its own item, and the feed and the best seats reflect its commit or rollback",
         arguments: [true, false])
     func openTransaction(commits: Bool) async throws {
         try await OwnShop.with { own in
@@ -145,7 +147,7 @@ struct OwnTransactionTests {
         }
     }
 
-    @Test("The manual's deferred trigger confirms at the commit, and a refusal fails it")
+    @Test("The manual's deferred trigger confirms at the commit, and a refusal fails the commit")
     func deferredTrigger() async throws {
         try await OwnShop.with { own in
             try await own.run(recipe: "CREATE TABLE payments")
@@ -163,7 +165,7 @@ struct OwnTransactionTests {
         }
     }
 
-    @Test("A late payment is not refused while only an expired hold is in its way")
+    @Test("A late payment is told to retry, not refused, while only an unswept expired hold has its units")
     func unsweptHold() async throws {
         try await OwnShop.with { own in
             let line = Line(try await own.shop.seats(1)[0])
@@ -180,7 +182,7 @@ struct OwnTransactionTests {
         }
     }
 
-    @Test("The manual's statements show and return what an order has after two exchanges")
+    @Test("The manual's statements list and return an order's current contents after two exchanges")
     func exchanged() async throws {
         try await OwnShop.with { own in
             let seats = try await own.shop.seats(3)

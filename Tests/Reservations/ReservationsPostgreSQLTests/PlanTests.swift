@@ -5,9 +5,9 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-@Suite("Plans", .serialized, .timeLimit(.minutes(5)))
+@Suite("PostgreSQL query plans", .serialized, .timeLimit(.minutes(5)))
 struct PlanTests {
-    /// What the server says about each statement, those inside functions too.
+    /// Makes the server report the plan of every statement, including those inside functions.
     private static var options: PostgreSQLTestCluster.Options {
         var options = PostgreSQLTestCluster.Options()
         options.configuration = [
@@ -26,14 +26,14 @@ struct PlanTests {
     }
 
     @Test(
-        "nothing but the audit reads a table from end to end, with 100,000 reservations", .serialized,
+        "With 100,000 reservations, no operation except the audit scans a whole table", .serialized,
         arguments: Statistics.allCases)
     func noSequentialScan(statistics: Statistics) async throws {
         try await PostgreSQLTestCluster.with(Self.options) { cluster in
             let notebook = Notebook()
             try await withStore(url: cluster.url, onNotice: { notebook.write($0) }, { $0.maximumConnections = 1 }) {
                 store in
-                // Plans are made now, when the tables are empty, and stay with the connection.
+                // The connection caches the plans that are made now, while the tables are empty.
                 for _ in 0..<7 { try await Self.useEverything(store) }
                 if statistics == .whenSmall {
                     _ = try await store.client.run([Statement("ANALYZE", isPrepared: false)], mayCommit: true)
@@ -49,10 +49,10 @@ struct PlanTests {
                 let scans = try plans.filter { try !Self.wholeReads(in: $0).isEmpty }
                 #expect(scans.isEmpty, "\(scans.first ?? "")")
                 for plan in plans where try Self.mostRows(in: plan) > 10_000 {
-                    Issue.record("It reads history: \(plan)")
+                    Issue.record("A plan reads more than 10,000 rows: \(plan)")
                 }
                 try await Self.expectShortSearches(store, notebook)
-                // The check itself would see them.
+                // Make sure that the check detects full scans.
                 _ = try await store.client.query("SELECT count(*) FROM reservation WHERE holder || '' = 'x'")
                 #expect(try notebook.take().flatMap(Self.wholeReads) == ["Seq Scan"])
                 _ = try await store.client.query("SELECT id FROM reservation ORDER BY id")
@@ -61,7 +61,7 @@ struct PlanTests {
         }
     }
 
-    @Test("a batch of a line is found by its names, and not among all who wait")
+    @Test("Deciding a batch looks up its requests by key, and does not scan the waiting line")
     func batches() async throws {
         try await PostgreSQLTestCluster.with(Self.options) { cluster in
             let notebook = Notebook()
@@ -69,7 +69,7 @@ struct PlanTests {
                 store in
                 _ = try await store.preparePartitions(2)
                 _ = try await store.takePartition(0, token: 1)
-                // Enough for plans that are kept, made when next to nobody waits.
+                // Enough rounds for the plans to be cached, while the line is nearly empty.
                 for round in 1...9 {
                     let claims = (0..<3).map { _ in Self.claim([Line(.counted("a"))], Self.key("reserve")) }
                     _ = try await store.enqueue(claims, in: 0, limits: IntakeLimits(waiting: 100, perCaller: 100))
@@ -117,7 +117,7 @@ struct PlanTests {
 
         var all: [Node] { [self] + (children ?? []).flatMap(\.all) }
 
-        /// Of a table, or of an index of it.
+        /// Whether the node scans a whole table or index.
         var readsAll: Bool {
             switch type {
             case "Seq Scan": true
@@ -127,7 +127,7 @@ struct PlanTests {
         }
     }
 
-    /// The nodes of a plan that read a table, or an index, from end to end.
+    /// The nodes of a plan that scan a whole table or index.
     private static func wholeReads(in notice: String) throws -> [String] {
         try nodes(in: notice).filter(\.readsAll).map(\.type)
     }
@@ -142,7 +142,7 @@ struct PlanTests {
         try nodes(in: notice).map { ($0.rows + ($0.filtered ?? 0)) * $0.loops }.max() ?? 0
     }
 
-    /// Few reservations match these, so a search that walks through the history reads all of it.
+    /// Few reservations match these queries, so a search that scans in order would read the whole table.
     private static func expectShortSearches(_ store: PostgreSQLReservationStore, _ notebook: Notebook) async throws {
         for query in [
             ReservationQuery(item: "limited"), ReservationQuery(item: "item7"), ReservationQuery(state: .returned),
@@ -155,7 +155,7 @@ struct PlanTests {
 
     private static func fill(_ store: PostgreSQLReservationStore, isAnalyzed: Bool) async throws {
         let statements = [
-            // What is filled in here is nobody's request, and takes a slow machine longer than one may.
+            // This setup may take longer than the statement timeout on a slow machine.
             "SET LOCAL statement_timeout = 0",
             "SET LOCAL synchronous_commit = off", "SET LOCAL auto_explain.log_min_duration = -1",
             """
@@ -193,7 +193,7 @@ struct PlanTests {
         if isAnalyzed { _ = try await store.client.query("ANALYZE") }
     }
 
-    /// Every method, on every path that many take.
+    /// Calls every method of the store, on each of its common paths.
     private static func useEverything(_ store: PostgreSQLReservationStore) async throws {
         let (a, b) = (Bucket.counted("a"), Bucket.seat("hall", "X1"))
         _ = try await store.restock(StockChange(bucket: a, delta: 100, actor: "x", request: key("restock")))

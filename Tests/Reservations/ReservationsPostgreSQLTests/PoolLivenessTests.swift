@@ -3,8 +3,8 @@ import Testing
 
 @testable import ReservationsPostgreSQL
 
-/// Whatever happens in whatever order, each waiting call has an event to come that will end its wait.
-@Suite("The pool forgets nobody")
+/// Whatever the order of events, each waiting call has a pending event that will end its wait.
+@Suite("Liveness of the connection pool")
 struct PoolLivenessTests {
     private struct Dice: RandomNumberGenerator, Sendable {
         var state: UInt64
@@ -15,7 +15,7 @@ struct PoolLivenessTests {
         }
     }
 
-    /// The effects of the machine, with one alarm, as the pool has it.
+    /// Tracks the effects of the state machine's actions. Like the real pool, it has only one alarm.
     private struct World {
         var machine: PoolMachine
         var now = Instant.now
@@ -24,9 +24,9 @@ struct PoolLivenessTests {
         var lent: Set<UInt64> = []
         var open: Set<UInt64> = []
         var waiting: Set<UInt64> = []
-        /// Of the calls that wait or have a connection, those that are urgent.
+        /// The urgent calls among those that wait or have a connection.
         var urgent: Set<UInt64> = []
-        /// How many connections the others have.
+        /// The connections that are lent to calls that are not urgent.
         var ordinary: Set<UInt64> = []
         var isFinished = false
 
@@ -40,7 +40,7 @@ struct PoolLivenessTests {
                     lent.remove(id)
                     ordinary.remove(id)
                 case .give(let id, let waiter):
-                    #expect(waiting.remove(waiter) != nil, "Given to nobody.")
+                    #expect(waiting.remove(waiter) != nil, "A connection was given to a call that is not waiting.")
                     #expect(open.contains(id) && lent.insert(id).inserted, "Given twice.")
                     if !urgent.contains(waiter) { ordinary.insert(id) }
                 case .refuse(let waiter, _): #expect(waiting.remove(waiter) != nil, "Refused twice.")
@@ -53,7 +53,7 @@ struct PoolLivenessTests {
         }
     }
 
-    @Test("in any order of calls, failures and time", arguments: 0..<300)
+    @Test("No call waits forever, in any order of calls, failures and timers", arguments: 0..<300)
     func liveness(seed: Int) {
         var dice = Dice(state: UInt64(seed) &* 0x9E37_79B9_7F4A_7C15)
         let limits = PoolLimits(
@@ -115,6 +115,7 @@ struct PoolLivenessTests {
         let isReserved = world.urgent.isDisjoint(with: world.waiting) && world.ordinary.count == 3 - reserved
         #expect(world.machine.idleCount == 0 || isReserved)
         #expect(
-            !world.opening.isEmpty || !world.lent.isEmpty || world.alarm != nil, "Somebody waits, and for nothing.")
+            !world.opening.isEmpty || !world.lent.isEmpty || world.alarm != nil,
+            "A call is waiting, but no pending event can end its wait.")
     }
 }

@@ -4,8 +4,8 @@ import Testing
 
 @testable import ReservationsPostgreSQL
 
-/// The pool's decisions, without a server and without a clock that moves by itself.
-@Suite("The pool's decisions")
+/// These tests need no server, and control the clock.
+@Suite("The connection pool's state machine")
 struct PoolMachineTests {
     private var now = Instant.now
     private var limits = PoolLimits(
@@ -17,12 +17,12 @@ struct PoolMachineTests {
         return PoolMachine(limits: limits, generator: Always())
     }
 
-    /// The greatest of everything: the whole back-off, the whole lifetime.
+    /// Always returns the maximum, so that jitter shortens neither back-offs nor lifetimes.
     private struct Always: RandomNumberGenerator, Sendable {
         func next() -> UInt64 { .max }
     }
 
-    @Test("one attempt for each that waits, up to the limit; the first come is served first")
+    @Test("The pool opens one connection per waiting call, up to the limit, and serves calls in order")
     func order() {
         var machine = machine { $0.maximumWaiters = 9 }
         #expect(machine.acquire(1, at: now) == [.open(1)])
@@ -35,7 +35,7 @@ struct PoolMachineTests {
         #expect(machine.idleCount == 1)
     }
 
-    @Test("a later call does not overtake those that wait")
+    @Test("A later call does not overtake waiting calls")
     func noOvertaking() {
         var machine = machine { $0.maximum = 1 }
         _ = machine.acquire(1, at: now)
@@ -45,7 +45,8 @@ struct PoolMachineTests {
         #expect(machine.acquire(3, at: now) == [])
     }
 
-    @Test("calls that may wait for rows leave a connection to others, and use it without waiting once all are blocked")
+    @Test(
+        "Calls that may wait for rows leave a connection for others, and use it without row waits once all are blocked")
     func rowWaits() {
         var machine = machine { $0.rowWaits = 1 }
         _ = machine.acquire(1, waitsForRows: true, at: now)
@@ -62,7 +63,7 @@ struct PoolMachineTests {
         #expect(machine.allowsRowWait(on: 1))
     }
 
-    @Test("a lock timeout is no progress, and an urgent call may wait for rows on its reserved connection")
+    @Test("A lock timeout does not count as progress, and an urgent call may wait for rows on its reserved connection")
     func blockedRowWaits() {
         var machine = machine {
             $0.maximum = 4
@@ -82,10 +83,10 @@ struct PoolMachineTests {
         #expect(!machine.allowsRowWait(on: 1))
     }
 
-    @Test("the line has an end")
+    @Test("The pool refuses calls beyond `maximumWaiters`")
     func boundedLine() {
         var machine = machine { $0.maximum = 1 }
-        // The first of them waits for the connection that is being opened.
+        // The first call does not count as a waiter, because a connection is being opened for it.
         for waiter in UInt64(1)...3 { _ = machine.acquire(waiter, at: now) }
         guard case .refuse(4, let error)? = machine.acquire(4, at: now).last else {
             Issue.record("The fourth was not refused.")
@@ -97,7 +98,7 @@ struct PoolMachineTests {
         #expect(machine.waiterCount == 2)
     }
 
-    @Test("where nobody may wait for others, connections are opened all the same")
+    @Test("With `maximumWaiters` of zero, the pool still opens connections")
     func noLine() {
         var machine = machine { $0.maximumWaiters = 0 }
         #expect(machine.acquire(1, at: now) == [.open(1)])
@@ -110,7 +111,7 @@ struct PoolMachineTests {
         }
     }
 
-    @Test("a broken connection is replaced for those who wait")
+    @Test("A broken connection is replaced if calls are waiting")
     func replacement() {
         var machine = machine { $0.maximum = 1 }
         _ = machine.acquire(1, at: now)
@@ -120,7 +121,7 @@ struct PoolMachineTests {
         #expect(machine.opened(2, at: now) == [.give(2, to: 2)])
     }
 
-    @Test("while the server is away one attempt at a time is made, further and further apart")
+    @Test("While the server is down, the pool makes one attempt at a time, with increasing back-off")
     func backOff() {
         var machine = machine()
         let away = DatabaseError(.connectFailed, "away")
@@ -130,19 +131,19 @@ struct PoolMachineTests {
         #expect(machine.openFailed(1, away, at: now) == [.tick(at: first)])
         let second = now + limits.backOffBase * 2
         #expect(machine.openFailed(2, away, at: now) == [.tick(at: second)])
-        // The pool has one alarm, the earliest: a tick before the next attempt must ask for another one.
+        // The pool keeps only the earliest alarm, so a tick before the next attempt must set a new one.
         #expect(machine.tick(at: first) == [.tick(at: second)])
         #expect(machine.tick(at: second) == [.open(3)])
         #expect(machine.tick(at: second) == [])
         #expect(machine.openFailed(3, away, at: second) == [.tick(at: second + limits.backOffBase * 4)])
-        // They learn why, not only that it took too long.
+        // A call that times out gets the connection error, not just a timeout.
         #expect(machine.abandon(1) == away)
         let third = second + limits.backOffBase * 4
         #expect(machine.tick(at: third) == [.open(4)])
         #expect(machine.opened(4, at: third) == [.give(4, to: 2)])
     }
 
-    @Test("a refusal is told to all who wait, and to those who come before the next attempt")
+    @Test("A refused login fails all waiting calls, and those that arrive before the next attempt")
     func refusal() {
         var machine = machine()
         let refusal = DatabaseError(.refused, "wrong password")
@@ -153,7 +154,7 @@ struct PoolMachineTests {
         #expect(machine.acquire(3, at: now + .seconds(1)) == [.open(2)])
     }
 
-    @Test("a refusal is no news to those who wait while there is a connection that works")
+    @Test("A refused login fails no waiting call while another connection works")
     func refusalBesideAWorkingConnection() {
         var machine = machine()
         let refusal = DatabaseError(.refused, "no more connections for this role")
@@ -170,14 +171,14 @@ struct PoolMachineTests {
         #expect(machine.acquire(5, at: now) == [])
         #expect(machine.acquire(7, at: now) == [])
         #expect(machine.abandon(7)?.code == .exhausted)
-        // The last that worked is gone: now it is an answer.
+        // The last working connection is gone, so the refusal now fails the calls.
         #expect(machine.release(1, isUsable: false, at: now) == [.close(1)])
         #expect(machine.tick(at: retry) == [.open(3)])
         #expect(machine.openFailed(3, refusal, at: retry).first == .refuse(5, refusal))
         #expect(machine.acquire(6, at: retry) == [.refuse(6, refusal)])
     }
 
-    @Test("connections grow old, in use and idle")
+    @Test("Connections are closed when their lifetime or idle time is over")
     func age() {
         var machine = machine()
         _ = machine.acquire(1, at: now)
@@ -190,7 +191,7 @@ struct PoolMachineTests {
         #expect(machine.tick(at: now + .seconds(10)) == [.close(2)])
     }
 
-    @Test("the least number is kept up")
+    @Test("The pool keeps the minimum number of connections open")
     func minimum() {
         var machine = machine { $0.minimum = 1 }
         #expect(machine.tick(at: now) == [.open(1)])
@@ -199,7 +200,7 @@ struct PoolMachineTests {
         #expect(machine.lost(1, at: now) == [.close(1), .open(2)])
     }
 
-    @Test("closing refuses those who wait, and waits for what is lent")
+    @Test("Closing refuses waiting calls, and waits for the connections that are in use")
     func closing() {
         var machine = machine { $0.maximum = 1 }
         _ = machine.acquire(1, at: now)
@@ -211,7 +212,7 @@ struct PoolMachineTests {
         #expect(machine.close() == [])
     }
 
-    @Test("closing while a connection is being opened")
+    @Test("Closing waits until a connection that is being opened has opened or failed")
     func closingWhileOpening() {
         var machine = machine()
         _ = machine.acquire(1, at: now)
@@ -230,7 +231,7 @@ struct PoolMachineTests {
                 idleTime: .seconds(60)), generator: SystemRandomNumberGenerator())
     }
 
-    @Test("an urgent call is not refused because others wait")
+    @Test("An urgent call is not refused when the queue of ordinary calls is full")
     func urgentAmongMany() {
         var pool = shared(5)
         let now = Instant.now
@@ -240,12 +241,12 @@ struct PoolMachineTests {
         #expect(others.count(where: \.isEmpty) == 5)
         let actions = pool.acquire(100, isUrgent: true, at: now)
         guard case .open? = actions.first else {
-            Issue.record("It came to \(actions).")
+            Issue.record("Unexpected outcome: \(actions).")
             return
         }
     }
 
-    @Test("others get every fifth connection while urgent calls keep coming")
+    @Test("Ordinary calls get every fifth connection while urgent calls keep arriving")
     func nobodyStarves() {
         var pool = shared(1_000)
         let now = Instant.now

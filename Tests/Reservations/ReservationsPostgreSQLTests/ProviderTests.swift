@@ -7,13 +7,13 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-@Suite("PostgreSQL as it is rented", .serialized, .timeLimit(.minutes(5)))
+@Suite("PostgreSQL as hosting providers run it", .serialized, .timeLimit(.minutes(5)))
 struct ProviderTests {
     private func write(_ text: String, to path: String) throws {
         try text.write(toFile: path, atomically: false, encoding: .utf8)
     }
 
-    /// Runs a program while `body` does, which gets the log once `ready` is in it.
+    /// Runs a program for the duration of `body`, which is called with the program's log once that contains `ready`.
     private func beside(
         _ command: @escaping (_ folder: String) throws -> [String], until ready: String,
         _ body: (String) async throws -> Void
@@ -28,7 +28,8 @@ struct ProviderTests {
         try await body(try readText(log))
     }
 
-    /// PgBouncer in transaction mode, before a database whose defaults are not those that the store needs.
+    /// Runs PgBouncer in transaction mode, in front of a database whose defaults differ from those that the store
+    /// needs.
     private func withPooler(
         size: Int, databaseSetting: String = "default_transaction_isolation = serializable",
         _ body: (String) async throws -> Void
@@ -61,7 +62,7 @@ struct ProviderTests {
         }
     }
 
-    @Test("behind a pooler, an application confirms in its own transaction")
+    @Test("Behind a pooler, an application can confirm in its own transaction")
     func ownTransaction() async throws {
         try await withPooler(size: 3) { url in
             try await OwnShop.with(url: url) { own in
@@ -72,7 +73,7 @@ struct ProviderTests {
         }
     }
 
-    @Test("behind a pooler, a role's timeout that cancels the build of an index is named, with the way out")
+    @Test("Behind a pooler, if a default timeout cancels an index build, the log names the timeout and the remedy")
     func indexTimeout() async throws {
         try await withPooler(size: 5, databaseSetting: "lock_timeout = 1") { url in
             let log = InMemoryLogHandler()
@@ -89,7 +90,7 @@ struct ProviderTests {
         }
     }
 
-    @Test("the store replaces every timeout that a role can have")
+    @Test("The store overrides every timeout that a role can set")
     func timeouts() async throws {
         let url = try await PostgreSQLTestCluster.shared.value.url
         let names = ["statement", "lock", "idle_in_transaction_session", "idle_session", "transaction"].map {
@@ -102,7 +103,7 @@ struct ProviderTests {
         }
     }
 
-    @Test("behind a pooler in transaction mode, the store keeps its contract")
+    @Test("Behind a pooler in transaction mode, the store meets its contract")
     func contract() async throws {
         try await withPooler(size: 3) { url in
             for check in StoreConformance.storeChecks + StoreConformance.queueChecks
@@ -116,7 +117,7 @@ struct ProviderTests {
         }
     }
 
-    @Test("the indexes for searches are built through a pooler")
+    @Test("`migrate` builds the search indexes through a pooler")
     func indexesThroughPooler() async throws {
         try await withPooler(size: 3) { url in
             try await withStore(url: url) { store in
@@ -128,7 +129,7 @@ struct ProviderTests {
         }
     }
 
-    @Test("its settings hold for its own transactions there, and nothing stays on the pooled connection")
+    @Test("Behind a pooler, the store's settings apply to its own transactions, and leave no trace on the connection")
     func leavesNothing() async throws {
         try await withPooler(size: 1) { url in
             let psql = try await PostgreSQLTestCluster.shared.value.programs + "/psql"
@@ -160,14 +161,14 @@ struct ProviderTests {
         }
     }
 
-    @Test("an answer whose end waits in OpenSSL comes")
+    @Test("The client receives a result whose last bytes are still buffered in OpenSSL")
     func fullRecords() async throws {
         var options = PostgreSQLTestCluster.Options()
         options.isEncrypted = true
         try await PostgreSQLTestCluster.with(options) { cluster in
             let front = URL(fileURLWithPath: #filePath).deletingLastPathComponent().path + "/tls_front.py"
             let command = { (folder: String) in
-                // The project's path may have blanks.
+                // Copy the script, because the project's path may contain spaces.
                 try FileManager.default.copyItem(atPath: front, toPath: "\(folder)/front.py")
                 return ["python3", "\(folder)/front.py", "\(cluster.port)"]
                     + ["crt", "key"].map { "\(cluster.folder)/data/server.\($0)" }
@@ -175,7 +176,8 @@ struct ProviderTests {
             try await beside(command, until: "\n") { log in
                 let port = try #require(Int(log.filter(\.isNumber)))
                 let url = "postgresql://postgres@127.0.0.1:\(port)/postgres?sslmode=require"
-                // Two records, give or take, with a row across them. Each on a new connection, for libpq's buffer never shrinks.
+                // The result fills about two TLS records, with a row that spans both. Each query uses a new connection,
+                // because libpq's buffer never shrinks.
                 for length in stride(from: 200, to: 400, by: 25) {
                     try await withClient(url: url) {
                         let rows = try await $0.query(

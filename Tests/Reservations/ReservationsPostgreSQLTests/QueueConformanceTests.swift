@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The PostgreSQL store's queue", .timeLimit(.minutes(5)))
 struct QueueConformanceTests {
-    @Test("It keeps the contract", arguments: StoreConformance.queueChecks)
+    @Test("The PostgreSQL store meets the contract for waiting lines", arguments: StoreConformance.queueChecks)
     func contract(check: ConformanceCheck) async throws {
         try await withRig { rig in
             await #expect(throws: Never.self) { try await check.run(rig) }

@@ -1,9 +1,9 @@
 import ReservationsPostgreSQL
 import Testing
 
-@Suite("What was released in SQL", .timeLimit(.minutes(5)))
+@Suite("The released SQL interface", .timeLimit(.minutes(5)))
 struct ReleasedSQLTests {
-    @Test("The functions and the views' columns are still there")
+    @Test("All released functions and view columns still exist")
     func functionsAndViews() async throws {
         try await withStore { store in
             let rows = try await store.client.query(

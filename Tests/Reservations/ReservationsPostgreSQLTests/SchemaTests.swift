@@ -2,11 +2,11 @@ import Reservations
 import ReservationsPostgreSQL
 import Testing
 
-/// Wrong SQL, written by hand past all of the library's code.
-@Suite("The schema refuses", .serialized, .timeLimit(.minutes(5)))
+/// These tests run invalid SQL directly, bypassing the library.
+@Suite("The PostgreSQL schema's constraints and audit", .serialized, .timeLimit(.minutes(5)))
 struct SchemaTests {
-    /// Buckets: 1, of five, with two held and one sold; 2, a seat that is held; 3, of five that are free. Reservations: `11...`,
-    /// held; `22...`, confirmed; `33...`, held and still without lines.
+    /// Bucket 1 has five units, of which two are held and one is sold. Bucket 2 is a held seat, and bucket 3 has five
+    /// free units. Reservation `11...` is held, `22...` is confirmed, and `33...` is held but has no lines yet.
     private static let scene = [
         "INSERT INTO bucket (kind, item, capacity, held, sold, version, fence) VALUES ('counted', 'shirt', 5, 2, 1, 4, 7)",
         "INSERT INTO bucket (kind, item, label, capacity, held) VALUES ('seat', 'concert', 'A1', 1, 1)",
@@ -39,7 +39,7 @@ struct SchemaTests {
         """,
     ]
 
-    /// A line of `33...`.
+    /// A statement that adds a line to reservation `33...`.
     private static func line(_ bucket: Int, _ quantity: Int, exclusive: Bool, _ state: String = "held") -> String {
         """
         INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, state)
@@ -159,7 +159,7 @@ struct SchemaTests {
         ),
     ]
 
-    @Test("wrong SQL written by hand", arguments: wrongs)
+    @Test("The schema refuses SQL that violates an invariant", arguments: wrongs)
     func refuses(what: String, sql: String) async throws {
         try await withStore { store in
             for statement in Self.scene { _ = try await store.client.query(statement) }
@@ -170,7 +170,7 @@ struct SchemaTests {
         }
     }
 
-    @Test("what it does not refuse by itself, the audit finds")
+    @Test("The audit finds the inconsistencies that the schema does not prevent")
     func audit() async throws {
         try await withStore { store in
             for statement in Self.scene { _ = try await store.client.query(statement) }
@@ -200,12 +200,12 @@ struct SchemaTests {
         }
     }
 
-    @Test("lines and entries of a bucket that never was are found by the audit")
+    @Test("The audit finds lines and ledger entries whose bucket does not exist")
     func strays() async throws {
         try await withStore { store in
             for statement in Self.scene { _ = try await store.client.query(statement) }
             let before = try await store.audit(grace: .seconds(86_400)).findings.map(\.detail)
-            // As after a restoration of some tables and not of others.
+            // Bypass the triggers, as a restore of only some tables would.
             _ = try await store.client.run(
                 [
                     Statement("SET LOCAL session_replication_role = replica"),
@@ -219,7 +219,7 @@ struct SchemaTests {
         }
     }
 
-    @Test("a booking that was deleted by hand is found by the audit")
+    @Test("The audit finds a reservation that was deleted with SQL")
     func deletedBooking() async throws {
         try await withStore { store in
             for statement in Self.scene { _ = try await store.client.query(statement) }
@@ -233,7 +233,7 @@ struct SchemaTests {
         }
     }
 
-    @Test("a table of one's own by the name of the buckets' deceives nobody")
+    @Test("A temporary table named `bucket` does not bypass the check of new lines")
     func shadow() async throws {
         try await withStore { store in
             for statement in Self.scene { _ = try await store.client.query(statement) }

@@ -7,9 +7,9 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite("Ending while the database is away", .timeLimit(.minutes(2)))
+@Suite("Shutdown while the database is down", .timeLimit(.minutes(2)))
 struct ShutdownTests {
-    @Test("a waiting line that could not begin yet ends with its service group")
+    @Test("A waiting line that could not start yet stops when its service group shuts down")
     func line() async throws {
         let (bed, log) = (try LockTestBed(), InMemoryLogHandler())
         var configuration = PostgreSQLReservationStore.Configuration()
@@ -20,7 +20,7 @@ struct ShutdownTests {
             logger: Logger(label: "test") { _ in log })
         let group = ServiceGroup(services: [line], logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         async let running: Void = group.run()
-        try await waitUntil("it has tried") { !log.entries.isEmpty }
+        try await waitUntil("the line has tried to start") { !log.entries.isEmpty }
         await group.triggerGracefulShutdown()
         try await running
         #expect(!line.isRunning)

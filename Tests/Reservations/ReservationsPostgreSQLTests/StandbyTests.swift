@@ -3,10 +3,11 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-/// PostgreSQL reports success when a commit stops waiting for its standby: nobody may take that for an answer.
-@Suite("A standby that is away", .timeLimit(.minutes(5)))
+/// PostgreSQL reports success when a commit's wait for its standby is cancelled. The store must not treat that as
+/// success.
+@Suite("A synchronous standby that is down", .timeLimit(.minutes(5)))
 struct StandbyTests {
-    /// Two stores on one schema: the commits of the first do without the standby, and those of the second wait for it.
+    /// Two stores on one schema. The first commits without the standby, and the second waits for it.
     private func withStores(
         _ body: (_ alone: PostgreSQLReservationStore, _ waiting: PostgreSQLReservationStore) async throws -> Void
     ) async throws {
@@ -22,7 +23,7 @@ struct StandbyTests {
         }
     }
 
-    @Test("a commit that takes too long has an unknown effect, and leaves no process waiting on the server")
+    @Test("A commit that times out has an unknown effect, and leaves no process waiting on the server")
     func deadlineInRealTime() async throws {
         try await withStores { alone, waiting in
             let insert = Statement("INSERT INTO bucket (kind, item, capacity) VALUES ('counted', 'cap', 1)")
@@ -37,7 +38,7 @@ struct StandbyTests {
         }
     }
 
-    @Test("a restock that is repeated waits for the standby, too")
+    @Test("A repeated restock also waits for the standby")
     func restocking() async throws {
         try await withStores { alone, waiting in
             let restock = StockChange(
@@ -45,7 +46,7 @@ struct StandbyTests {
                 request: RequestKey(caller: "shop", key: "broken", operation: "restock", fingerprint: "minus one"))
             _ = try await alone.restock(restock)
             let task = Task { try await waiting.restock(restock) }
-            try await waitUntil("its answer waits for the standby") {
+            try await waitUntil("the restock waits for the standby") {
                 try await alone.client.query("SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'").affected == 1
             }
             task.cancel()
@@ -54,16 +55,16 @@ struct StandbyTests {
         }
     }
 
-    @Test("a cancelled claim whose commit waits has an unknown effect, and so has its repetition")
+    @Test("A claim that is cancelled while its commit waits for the standby has an unknown effect, also when repeated")
     func cancelled() async throws {
         try await withStores { alone, waiting in
-            // Somebody who wants no warnings in his logs must not lose this one.
+            // The client must still get the server's warning if the role is set to suppress warnings.
             _ = try await alone.client.run(
                 [Statement("ALTER ROLE postgres SET client_min_messages = error")], mayCommit: true)
             let asked = claim(key: "click")
             for _ in 0..<2 {
                 let task = Task { try await waiting.claim(asked, by: .atomic) }
-                try await waitUntil("its commit waits for the standby") {
+                try await waitUntil("the commit waits for the standby") {
                     try await alone.client.query("SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
                         .affected == 1
                 }

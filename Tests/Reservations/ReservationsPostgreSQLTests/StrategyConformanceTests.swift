@@ -2,11 +2,12 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-/// Each test runs its cases one after the other, so that the shared server has connections for all that run at once.
+/// Each test runs its cases serially, so that concurrent tests do not exhaust the shared server's connections.
 @Suite("The PostgreSQL store under each strategy", .timeLimit(.minutes(10)))
 struct StrategyConformanceTests {
     @Test(
-        "The failure catalogue, for each strategy", .serialized, arguments: StoreConformance.catalogue,
+        "Each strategy withstands the catalogue of failures on PostgreSQL", .serialized,
+        arguments: StoreConformance.catalogue,
         TestedStrategy.allCases)
     func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
@@ -15,7 +16,8 @@ struct StrategyConformanceTests {
     }
 
     @Test(
-        "Group commit, for each strategy", .serialized, arguments: StoreConformance.groupCommitChecks,
+        "Each strategy passes the group commit checks on PostgreSQL", .serialized,
+        arguments: StoreConformance.groupCommitChecks,
         TestedStrategy.allCases)
     func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
@@ -24,7 +26,7 @@ struct StrategyConformanceTests {
     }
 
     @Test(
-        "The best seats and windows of sale, for each strategy", .serialized,
+        "Each strategy passes the checks of best seats and windows of sale on PostgreSQL", .serialized,
         arguments: StoreConformance.strategyChecks,
         TestedStrategy.allCases)
     func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
@@ -33,7 +35,9 @@ struct StrategyConformanceTests {
         }
     }
 
-    @Test("Random histories", .serialized, arguments: UInt64(1)...3, TestedStrategy.allCases)
+    @Test(
+        "Random histories of calls keep the guarantees on PostgreSQL", .serialized, arguments: UInt64(1)...3,
+        TestedStrategy.allCases)
     func histories(seed: UInt64, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(strategy) { rig in

@@ -8,7 +8,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Runs `body` with a client of the shared cluster, or of another, and closes it.
+/// Runs `body` with a client for `url`, by default the shared cluster, and then closes the client.
 func withClient(
     url: String? = nil, schema: String = "public", _ change: (inout ClientConfiguration) -> Void = { _ in },
     _ body: (PostgreSQLClient) async throws -> Void
@@ -62,7 +62,7 @@ func withStore(
     try result.get()
 }
 
-/// A shop in which no lock times out, and another client of its database.
+/// Runs `body` with a shop whose locks do not time out, and with a second client for its database.
 func withPatientShop(
     _ body: (ShopChecker, PostgreSQLReservationStore, Bystander) async throws -> Void
 ) async throws {
@@ -83,7 +83,7 @@ func withPatientShop(
     }
 }
 
-/// A claim of shirts.
+/// A claim for shirts.
 func claim(_ quantity: Int = 1, key: String? = nil, limit: Int? = nil, by holder: String = "ann") -> Claim {
     Claim(
         id: .make(), holder: holder, cart: Cart(trusted: [Line(.counted("shirt"), quantity: quantity)]),
@@ -95,7 +95,7 @@ func stock(_ store: PostgreSQLReservationStore, _ quantity: Int) async throws {
     _ = try await store.restock(StockChange(bucket: .counted("shirt"), delta: quantity, actor: "test"))
 }
 
-/// Returns when so many claims wait for a row.
+/// Returns once `count` claims are waiting for a row lock.
 func expectWaiters(_ count: Int, _ store: PostgreSQLReservationStore) async throws(DatabaseError) {
     let start = ContinuousClock.now
     while ContinuousClock.now - start < .seconds(30) {
@@ -107,7 +107,7 @@ func expectWaiters(_ count: Int, _ store: PostgreSQLReservationStore) async thro
         if rows.affected == count { return }
         await Task.yield()
     }
-    Issue.record("There are not \(count) who wait.")
+    Issue.record("The number of waiting claims never reached \(count).")
 }
 
 extension Result where Failure == any Error {
@@ -140,7 +140,7 @@ struct PostgreSQLHarness: StoreHarness {
             ["\(duration.components.seconds) s"])
     }
 
-    /// Closed by whoever made it.
+    /// Does nothing, because the store's creator closes it.
     func finish() async {}
 }
 
@@ -148,7 +148,7 @@ enum TestedStrategy: String, CaseIterable, Sendable {
     case atomic, optimistic, pessimistic, locked
 }
 
-/// A rig on a store of its own, with a lock client whose clock stands still.
+/// Runs `body` with a rig that has its own store, and a lock client whose clock does not advance.
 func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
     try await withStore { store in
         let bed = try LockTestBed()
@@ -173,7 +173,7 @@ func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws ->
     }
 }
 
-/// Lines that come in from another thread.
+/// Collects notices that arrive on another thread.
 final class Notebook: Sendable {
     private let notes = Mutex<[String]>([])
 

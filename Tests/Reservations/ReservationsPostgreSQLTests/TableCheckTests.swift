@@ -7,7 +7,8 @@ import Testing
 
 @Suite("Sequences that are behind, and row-level security", .serialized, .timeLimit(.minutes(5)))
 struct TableCheckTests {
-    /// What `migrate()`, `verifySchema()` and the audit complain of, and what they log, as a role that may read the tables.
+    /// The errors and warnings from `migrate()`, `verifySchema()` and the audit, run as a role that may read the
+    /// tables.
     private func complaints(about store: PostgreSQLReservationStore, after script: String) async throws -> (
         errors: [String], warnings: [String]
     ) {
@@ -37,7 +38,7 @@ struct TableCheckTests {
     }
 
     @Test(
-        "A sequence that is behind is refused with the statement that mends it",
+        "A sequence that is behind its table is refused, and the error gives the statement that fixes it",
         arguments: ["bucket_id", "ledger_sequence"])
     func sequence(name: String) async throws {
         try await withStore { store in
@@ -52,7 +53,8 @@ struct TableCheckTests {
     }
 
     @Test(
-        "Row-level security is refused only if it hides a table", arguments: ["schema_version", "bucket"],
+        "Row-level security is refused only if its policy hides the table's rows",
+        arguments: ["schema_version", "bucket"],
         [
             ("FOR INSERT WITH CHECK (true)", 3, 0), ("TO pg_monitor USING (true)", 3, 0), ("USING (false)", 3, 0),
             ("TO clerk USING (true)", 0, 0), ("USING (current_user = 'clerk')", 0, 3),
@@ -68,7 +70,7 @@ struct TableCheckTests {
     }
 
     @Test(
-        "A policy for reading is enough only for a role that does not write",
+        "A SELECT policy is sufficient only for a role that cannot write",
         arguments: [("SELECT", 0), ("UPDATE", 3), ("DELETE", 3)])
     func readingPolicy(privilege: String, errors: Int) async throws {
         try await withStore { store in

@@ -43,7 +43,7 @@ struct TurnTests {
         }
     }
 
-    @Test("A locked key leaves out only its own member, and a double click is still held once")
+    @Test("A locked key excludes only its own member from the batch, and a double click still creates one hold")
     func lockedKey() async throws {
         try await withPatientShop { shop, store, bystander in
             let shirt = try await shop.stock("shirt", 9)
@@ -56,7 +56,7 @@ struct TurnTests {
         }
     }
 
-    @Test("A transaction that keeps the turn is waited for once, and fails no call")
+    @Test("Batches wait only once for a transaction that keeps the turn, and no call fails")
     func stuck() async throws {
         try await withPatientShop { shop, store, bystander in
             let shirt = try await shop.stock("shirt", 9)
@@ -69,7 +69,7 @@ struct TurnTests {
                 _ = try await bystander.start(until: "advisory") { try await send(.atomic, Self.patient) }
                 #expect(try await store.states(of: [shirt]).map(\.held) == [4])
             }
-            // Another transaction is waited for again.
+            // Batches wait again when a different transaction has the turn.
             let next = try await bystander.during([Self.turn, Self.rows], commits: false) {
                 try await bystander.start(until: "advisory") { try await send(.atomic, Self.patient) }
             }

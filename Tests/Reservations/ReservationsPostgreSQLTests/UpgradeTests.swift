@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Upgrades of a schema", .serialized, .timeLimit(.minutes(5)))
 struct UpgradeTests {
-    @Test("no step is edited, and no function without a new revision")
+    @Test("Schema steps never change, and functions change only with a new revision")
     func pinned() async throws {
         try await withClient { client in
             let functions = ([SchemaSource.triggerFunctions] + SchemaSource.functions).joined()
@@ -20,15 +20,15 @@ struct UpgradeTests {
                     "836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02",
                     "0aa04bd29e2113f5c846380fddd5b7bb", "0a7721c942cad0bfa06cf2fc23ceb23e",
                 ],
-                "Add a step, and its digest.")
+                "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
                 (SchemaSource.revision, digests.last) == (11, "8676026e8afc5f884c6698350317383d"),
-                "Raise the revision, and write both here.")
+                "Raise the revision, and update the revision and the digest here.")
         }
     }
 
     @Test(
-        "a script loses no statement",
+        "Splitting a script into statements loses none",
         arguments: [
             "A;\n\nB;\n", "A;\n\nB", "A;\r\n\r\nB;\r\n", "A;\n-- why\n\nB;\n-- end", "-- top\n\nA;\n \nB;\n\n-- end\n",
         ])
@@ -36,7 +36,8 @@ struct UpgradeTests {
         #expect(SchemaSource.statements(of: script).map { $0.sql.filter(\.isUppercase) } == ["A", "B"])
     }
 
-    /// Makes it a schema from before revisions; with `isDraft`, also from before second payments were refused.
+    /// Makes the schema look as if it predates function revisions. With `isDraft`, it also accepts second payments, as
+    /// pre-release schemas did.
     private func age(_ store: PostgreSQLReservationStore, isDraft: Bool) async throws {
         _ = try await store.client.query("DROP FUNCTION function_revision")
         guard isDraft else { return }
@@ -52,7 +53,7 @@ struct UpgradeTests {
         return (try? await service.confirm(hold.id, for: buyer, key: "second")) != nil
     }
 
-    @Test("older functions are replaced, and newer ones are not", arguments: [false, true])
+    @Test("`migrate` replaces older functions, but not newer ones", arguments: [false, true])
     func functions(isNewer: Bool) async throws {
         try await withStore { store in
             try await age(store, isDraft: true)
@@ -66,7 +67,7 @@ struct UpgradeTests {
     }
 
     @Test(
-        "a user who may not replace them is warned of released ones, and refused with a draft",
+        "A user who may not replace old functions gets a warning for released ones, and an error for pre-release ones",
         arguments: [false, true])
     func notOwner(isDraft: Bool) async throws {
         try await withStore { store in
@@ -96,7 +97,7 @@ struct UpgradeTests {
         return (refusal, log.entries.first?.message.description)
     }
 
-    @Test("it lets go of a table that somebody has, and comes back")
+    @Test("A migration stops waiting for a locked table, and tries again")
     func lockedTable() async throws {
         try await withStore { store in
             let migration = try await store.client.withTransaction { (transaction) async throws(DatabaseError) in
@@ -115,7 +116,7 @@ struct UpgradeTests {
         }
     }
 
-    @Test("no schema is made in a database that is not UTF8, and one that is there is warned of")
+    @Test("`migrate` creates no schema in a database that is not UTF8, and warns if one exists there")
     func encoding() async throws {
         let name = freshSchema()
         try await withClient {

@@ -1,4 +1,4 @@
-"""Ends TLS before a PostgreSQL, as providers do, and sends each answer at once, in full records.
+"""Terminates TLS in front of PostgreSQL, as providers do, and sends each response in one write of full TLS records.
 
 Arguments: the server's port, a certificate and its key. Prints its own port.
 """

@@ -43,12 +43,12 @@ struct BackupTests {
         }
     }
 
-    /// In place, as `cp` does it.
+    /// Overwrites the target in place, as `cp` does.
     private func copy(_ source: String, over target: String) throws {
         try Data(contentsOf: URL(filePath: source)).write(to: URL(filePath: target))
     }
 
-    @Test("A backup that is copied over a file that was closed has its own sales, and no later ones")
+    @Test("Copying a backup over a closed database file restores the backup's sales, and no later ones")
     func copied() async throws {
         try await withTemporaryDirectory { folder in
             let (path, backup) = ("\(folder)/shop.db", "\(folder)/backup.db")
@@ -62,7 +62,9 @@ struct BackupTests {
         }
     }
 
-    @Test("A backup of an open store is restored", arguments: ["closed", "crashed", "missing"])
+    @Test(
+        "A backup of an open store can be restored over a closed, crashed or missing file",
+        arguments: ["closed", "crashed", "missing"])
     func restored(state: String) async throws {
         try await withTemporaryDirectory { folder in
             let (path, backup) = ("\(folder)/shop.db", "\(folder)/backup.db")
@@ -79,7 +81,7 @@ struct BackupTests {
         }
     }
 
-    @Test("A backup right after a crash has what was only in the log")
+    @Test("A backup right after a crash includes data that was only in the write-ahead log")
     func afterCrash() async throws {
         try await withTemporaryDirectory { folder in
             let (path, backup) = ("\(folder)/shop.db", "\(folder)/backup.db")
@@ -89,7 +91,7 @@ struct BackupTests {
         }
     }
 
-    /// Kills a process that has just held something.
+    /// Kills a process right after it has made a hold.
     @discardableResult
     private func crash(at path: String) async throws -> ReservationID {
         _ = try await withOpen(path) {
@@ -106,7 +108,7 @@ struct BackupTests {
     }
 
     @Test(
-        "Nothing is lost to a restore from what is no backup, or into a store that is open, or to a backup over a file")
+        "Restoring from an invalid backup or into an open store, and backing up over a file, fail and lose no data")
     func refused() async throws {
         try await withTemporaryDirectory { folder in
             let (path, backup) = ("\(folder)/shop.db", "\(folder)/backup.db")
@@ -136,7 +138,7 @@ struct BackupTests {
     }
 
     @Test(
-        "A SQLite without STRICT tables is refused by its version", arguments: ["3.9.2", "3.36.0", "3.37.0", "3.100.1"])
+        "SQLite versions without STRICT tables are refused", arguments: ["3.9.2", "3.36.0", "3.37.0", "3.100.1"])
     func version(text: String) {
         let refusal = Result { try SQLiteVersion.check(text) }
         #expect("\(refusal)".contains("SQLite \(text)") == ["3.9.2", "3.36.0"].contains(text))

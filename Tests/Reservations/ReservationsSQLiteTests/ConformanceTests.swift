@@ -4,21 +4,21 @@ import Testing
 
 @Suite("The SQLite store", .timeLimit(.minutes(5)))
 struct ConformanceTests {
-    @Test("It keeps the contract", arguments: StoreConformance.storeChecks)
+    @Test("The SQLite store meets the store contract", arguments: StoreConformance.storeChecks)
     func contract(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("It keeps the contracts of orders and inventory", arguments: StoreConformance.shopChecks)
+    @Test("The SQLite store meets the contracts for orders and inventory", arguments: StoreConformance.shopChecks)
     func shop(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("Its audit finds orders that were broken by hand", arguments: Forgery.allCases)
+    @Test("The SQLite store's audit finds orders that were corrupted with SQL", arguments: Forgery.allCases)
     func audit(forgery: Forgery) async throws {
         try await withStore { harness in
             try await forgery.expectFound(Rig(harness)) { _ in
@@ -27,14 +27,14 @@ struct ConformanceTests {
         }
     }
 
-    @Test("It keeps the contract of batches", arguments: StoreConformance.batchingStoreChecks)
+    @Test("The SQLite store meets the contract for batches", arguments: StoreConformance.batchingStoreChecks)
     func batches(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("The failure catalogue of distributed locks", arguments: StoreConformance.lockChecks)
+    @Test("The SQLite store withstands the known failures of distributed locks", arguments: StoreConformance.lockChecks)
     func lockCatalogue(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig(.locked) { try await check.run($0) }

@@ -1,9 +1,9 @@
 import ReservationStoreConformance
 import Testing
 
-@Suite("Beside a frozen process, on SQLite", .timeLimit(.minutes(5)))
+@Suite("A frozen process with SQLite", .timeLimit(.minutes(5)))
 struct FrozenProcessTests {
-    @Test("Under `locked`, a repetition does not wait for the locks of a frozen process")
+    @Test("Under `locked`, a repeated request does not wait for the locks of a frozen process")
     func repetitions() async throws {
         await #expect(throws: Never.self) { try await withRig(.locked, TroubleChecks.repetitionsTakeNoLock) }
     }

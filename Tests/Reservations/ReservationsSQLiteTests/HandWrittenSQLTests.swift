@@ -3,7 +3,7 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-/// Wrong SQL, written by hand by somebody who uses none of our code, and without foreign keys as SQLite is by default.
+/// Invalid SQL that bypasses the library. It runs with foreign keys off, which is SQLite's default.
 struct WrongStatement: CustomTestStringConvertible, Sendable {
     let what: String
     let sql: String
@@ -90,9 +90,9 @@ struct WrongStatement: CustomTestStringConvertible, Sendable {
     ]
 }
 
-@Suite("SQL by hand", .timeLimit(.minutes(5)))
+@Suite("Hand-written SQL against the SQLite schema", .timeLimit(.minutes(5)))
 struct HandWrittenSQLTests {
-    @Test("It is refused, and nothing has changed", arguments: WrongStatement.all)
+    @Test("The schema refuses SQL that violates an invariant, and no data changes", arguments: WrongStatement.all)
     func refused(statement: WrongStatement) async throws {
         try await withStore { harness in
             try await Self.fill(harness)
@@ -110,7 +110,7 @@ struct HandWrittenSQLTests {
         }
     }
 
-    /// A shirt held, one sold and one held by somebody else, of 5; and a seat, which is held.
+    /// Stocks five shirts and a seat. Two holders hold a shirt each, a third has bought one, and the seat is held.
     private static func fill(_ harness: SQLiteHarness) async throws {
         let shirt = Bucket.counted("shirt")
         let seat = Bucket.seat("hall", "A1")
@@ -136,7 +136,7 @@ struct HandWrittenSQLTests {
         }
     }
 
-    @Test("What was broken behind the schema's back is found by the audit", arguments: Self.breaks)
+    @Test("The audit finds corruption that bypassed the triggers and constraints", arguments: Self.breaks)
     func audited(rule: AuditReport.Finding.Rule, sql: String) async throws {
         try await withStore { harness in
             try await Self.fill(harness)

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Plans of the SQLite store's statements", .timeLimit(.minutes(5)))
 struct PlanTests {
-    @Test("With 100,000 reservations, nothing on the way of a request reads a whole table")
+    @Test("With 100,000 reservations, no statement that serves a request scans a whole table")
     func noScan() async throws {
         try await withStore { harness in
             try await harness.sqlite.withDatabase(Self.fill)
@@ -23,11 +23,11 @@ struct PlanTests {
             let whole = try await harness.sqlite.withDatabase {
                 try Self.scans(in: "SELECT count(*) FROM reservation WHERE holder = ?", $0)
             }
-            #expect(!whole.isEmpty, "A scan is not recognized.")
+            #expect(!whole.isEmpty, "The check does not detect a full scan.")
         }
     }
 
-    @Test("Who enters a line does not read all that he has asked for before")
+    @Test("Joining a waiting line does not read all of the caller's earlier requests")
     func ownWaiting() async throws {
         try await withStore { harness in
             try await harness.sqlite.withDatabase { db in
@@ -39,7 +39,8 @@ struct PlanTests {
         }
     }
 
-    /// With those of the trigger that counts the buyer's units.
+    /// The VM steps needed to insert a line of an item with a limit, including the trigger that counts the buyer's
+    /// units.
     private static func stepsOfALimitedLine(_ db: Database) throws -> Int32 {
         try db.execute(sql: "BEGIN IMMEDIATE; INSERT INTO reservation_item (item, buyer_limit) VALUES ('item 1', 9)")
         let statement = try db.makeStatement(
@@ -58,12 +59,12 @@ struct PlanTests {
         let details = try Row.fetchAll(statement).map { try $0.decode(String.self, atIndex: 3) }
         return details.compactMap { detail in
             guard detail.hasPrefix("SCAN "), detail != "SCAN CONSTANT ROW" else { return nil }
-            // What a subquery has found is no table.
+            // Scanning a subquery's result is not a table scan.
             return details.contains("CO-ROUTINE " + detail.dropFirst(5)) ? nil : "\(detail): \(sql)"
         }
     }
 
-    @Test("A claim for a sold-out hot item does not read all its holds, nor all of other items")
+    @Test("A claim for a popular sold-out item scans neither all its holds nor those of other items")
     func hotItem() async throws {
         try await withStore { harness in
             try await harness.sqlite.withDatabase { db in
@@ -74,7 +75,7 @@ struct PlanTests {
                         let usual = try Self.look(at: bucket, by: "buyer 7", db)
                         #expect(usual.steps < 1_000 && usual.release == 2_000_000 * bucket, "\(usual)")
                     }
-                    // With 20,000 holds that are over, and with as many of his own: not more than a part of them.
+                    // Even with 20,000 expired holds, or as many of the holder's own, only some of them are read.
                     for (bucket, holder) in [(3, "buyer 7"), (4, "hoarder")] {
                         let worst = try Self.look(at: bucket, by: holder, db)
                         #expect(worst.steps < 60_000 && worst.release == nil, "\(worst)")
@@ -84,7 +85,7 @@ struct PlanTests {
         }
     }
 
-    /// What a claim that is short makes the store ask, in steps of SQLite's machine: times would tell of the computer.
+    /// Measures the queries of a refused claim in SQLite VM steps, which do not depend on the machine's speed.
     private static func look(at bucket: Int, by holder: String, _ db: Database) throws -> (steps: Int, release: Int?) {
         let now = 1_000_000
         var steps = 0
@@ -101,8 +102,9 @@ struct PlanTests {
         return (steps, try release?.decode(Int?.self, atIndex: 0))
     }
 
-    /// Four items with 20,000 holds each, in the order in which they end: the third's are over, the fourth's are one holder's.
-    /// The third's were written by an older version of the library, which does not know of a line's end.
+    /// Creates four items with 20,000 holds each, in order of expiry. The third item's holds have expired, and their
+    /// lines have no expiry, as an older version of the library wrote them. The fourth item's holds all belong to one
+    /// holder.
     private static func fillHotItems(_ db: Database) throws {
         try db.execute(
             sql: """
@@ -130,7 +132,7 @@ struct PlanTests {
         ]
     }.flatMap(ReservationSearch.statements)
 
-    /// What the schema's triggers look up, which no plan shows.
+    /// The lookups in the schema's triggers, which query plans do not show.
     private static let triggers = [
         "SELECT 1 FROM ledger WHERE sequence = ?",
         "SELECT 1 FROM ledger WHERE reservation_id = ? AND bucket_id = ? AND phase = ?",
@@ -140,7 +142,7 @@ struct PlanTests {
         "SELECT 1 FROM bucket WHERE id = ? OR item = ? AND label = ? AND night = ?",
     ]
 
-    /// 1,000 items with 100 reservations each: most sold or over, 5,000 held.
+    /// Creates 1,000 items with 100 reservations each. 5,000 are held, and the rest are sold or expired.
     private static func fill(_ db: Database) throws {
         try db.execute(
             sql: """

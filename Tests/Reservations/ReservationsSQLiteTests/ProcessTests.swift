@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Several processes on one SQLite file", .timeLimit(.minutes(5)))
 struct ProcessTests {
-    @Test("Ten that make and migrate the same new file at once")
+    @Test("Ten processes can create and migrate the same file concurrently")
     func migrations() async throws {
         for _ in 0..<3 {
             try await withTemporaryDirectory { folder in
@@ -21,7 +21,7 @@ struct ProcessTests {
         }
     }
 
-    @Test("One that is killed in the middle of a transaction leaves nothing of it, and nobody waits for it")
+    @Test("A process that is killed in a transaction leaves no changes, and blocks no other process")
     func killedInTransaction() async throws {
         try await withStore { harness in
             let bucket = Bucket.counted("item 0")
@@ -40,7 +40,7 @@ struct ProcessTests {
         }
     }
 
-    @Test("Buyers in four processes that are killed again and again: what was acknowledged is there")
+    @Test("Acknowledged holds and sales survive while four buying processes are killed repeatedly")
     func killedAtRandom() async throws {
         try await withStore { harness in
             let items = 3
@@ -91,7 +91,7 @@ struct ProcessTests {
             switch words[0] {
             case "held": #expect(state != nil, "\(line) is lost.")
             case "confirmed": #expect(state == .confirmed, "\(line) is lost.")
-            default: Issue.record("A worker says \(line).")
+            default: Issue.record("Unexpected output from a worker: \(line).")
             }
         }
     }

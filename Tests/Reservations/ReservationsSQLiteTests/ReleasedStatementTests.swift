@@ -5,10 +5,11 @@ import Reservations
 import ReservationsSQLite
 import Testing
 
-/// Only triggers bind a process of 0.1.0. `Tests/Compatibility/mixed-fleet 0.1.0 --shop` runs a real one, which takes long to build.
-@Suite("The statements of the first release on today's schema", .timeLimit(.minutes(5)))
+/// Only triggers can constrain a process of version 0.1.0. `Tests/Compatibility/mixed-fleet 0.1.0 --shop` runs a real
+/// one, but takes long to build.
+@Suite("The statements of version 0.1.0 on the current schema", .timeLimit(.minutes(5)))
 struct ReleasedStatementTests {
-    @Test("They keep a buyer's limit, and take nothing of a closed item or outside a window")
+    @Test("Holds by version 0.1.0 respect limits per buyer, closed items and windows of sale")
     func terms() async throws {
         try await withStore { harness in
             let shop = try ShopChecker(Rig(harness))
@@ -29,7 +30,7 @@ struct ReleasedStatementTests {
         }
     }
 
-    @Test("The key of their confirmation becomes the reference")
+    @Test("The key of a confirmation by version 0.1.0 becomes the reservation's reference")
     func reference() async throws {
         try await withStore { harness in
             let shop = try ShopChecker(Rig(harness))
@@ -45,7 +46,7 @@ struct ReleasedStatementTests {
         }
     }
 
-    /// Of a hold of the first seat, which is rolled back.
+    /// Tries to hold the first seat and rolls back. Returns the error message if the hold is refused.
     private func refusal(of holder: String, _ harness: SQLiteHarness) async throws -> String? {
         try await harness.sqlite.withDatabase { db in
             do {

@@ -4,14 +4,18 @@ import Testing
 
 @Suite("The SQLite store under each strategy", .timeLimit(.minutes(5)))
 struct StrategyConformanceTests {
-    @Test("The failure catalogue, for each strategy", arguments: StoreConformance.catalogue, TestedStrategy.allCases)
+    @Test(
+        "Each strategy withstands the catalogue of failures on SQLite", arguments: StoreConformance.catalogue,
+        TestedStrategy.allCases)
     func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(strategy) { try await check.run($0) }
         }
     }
 
-    @Test("Group commit, for each strategy", arguments: StoreConformance.groupCommitChecks, TestedStrategy.allCases)
+    @Test(
+        "Each strategy passes the group commit checks on SQLite", arguments: StoreConformance.groupCommitChecks,
+        TestedStrategy.allCases)
     func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(strategy) { try await check.run($0) }
@@ -19,7 +23,8 @@ struct StrategyConformanceTests {
     }
 
     @Test(
-        "The best seats and windows of sale, for each strategy", arguments: StoreConformance.strategyChecks,
+        "Each strategy passes the checks of best seats and windows of sale on SQLite",
+        arguments: StoreConformance.strategyChecks,
         TestedStrategy.allCases)
     func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
@@ -27,7 +32,7 @@ struct StrategyConformanceTests {
         }
     }
 
-    @Test("Random histories", arguments: UInt64(1)...3, TestedStrategy.allCases)
+    @Test("Random histories of calls keep the guarantees on SQLite", arguments: UInt64(1)...3, TestedStrategy.allCases)
     func histories(seed: UInt64, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(strategy) { rig in

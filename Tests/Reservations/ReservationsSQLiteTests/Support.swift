@@ -8,7 +8,7 @@ import ReservationsSQLite
 import Synchronization
 import TestSupport
 
-/// A store on a file in a folder of its own.
+/// A store whose file is in its own temporary folder.
 struct SQLiteHarness: StoreHarness {
     let folder: String
     let sqlite: SQLiteReservationStore
@@ -50,14 +50,14 @@ struct SQLiteHarness: StoreHarness {
     }
 }
 
-/// A rig on the store with a strategy that comes with the module.
+/// The built-in strategies that the conformance tests run with.
 enum TestedStrategy: String, CaseIterable, Sendable {
     case atomic, optimistic, pessimistic, locked
 
     func strategy(_ locks: RedisLocks) -> Strategy {
         switch self {
         case .atomic: .atomic
-        // Carts of many buyers at once: more conflicts than the default allows for.
+        // Many concurrent carts cause more conflicts than the default number of attempts allows for.
         case .optimistic: .optimistic(attempts: 100)
         case .pessimistic: .pessimistic(lockTimeout: .seconds(60))
         case .locked: .locked(locks)
@@ -65,7 +65,7 @@ enum TestedStrategy: String, CaseIterable, Sendable {
     }
 }
 
-/// Makes a rig, with a lock client whose clock stands still, and throws it away afterwards.
+/// Runs `body` with a temporary rig, whose lock client has a clock that does not advance.
 func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
     let bed = try LockTestBed()
     let harness = try await SQLiteHarness()

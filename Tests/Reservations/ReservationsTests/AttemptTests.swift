@@ -4,10 +4,10 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-/// A store that asks its database several times by itself.
+/// A store that reports several internal attempts for each call.
 private struct InsistentStore: StoreWrapper {
     let memory = InMemoryReservationStore()
-    /// What becomes of the call with this number.
+    /// Returns the error for the call with this number, or `nil` to let it through.
     let failure: @Sendable (Int) -> StoreError?
     let asked = Tally()
     var inner: any ReservationStore { memory }
@@ -23,11 +23,11 @@ private struct InsistentStore: StoreWrapper {
     }
 }
 
-@Suite("How often it was tried", .timeLimit(.minutes(5)))
+@Suite("Counting attempts", .timeLimit(.minutes(5)))
 struct AttemptTests {
     private static let strategies: [Strategy] = [.atomic, .pessimistic(), .optimistic()]
 
-    @Test("What a store repeats by itself counts, in answers and in errors")
+    @Test("A store's internal retries count as attempts, in both results and errors")
     func insistence() async throws {
         for strategy in Self.strategies {
             let store = InsistentStore { $0 == 1 ? StoreError(.busy, "A deadlock.", attempts: 3) : nil }
@@ -38,7 +38,7 @@ struct AttemptTests {
         }
     }
 
-    @Test("A store that was not asked was not tried")
+    @Test("A call that never reached the database reports zero attempts")
     func notAsked() async throws {
         for strategy in Self.strategies {
             let store = InsistentStore { _ in StoreError(.closed, "Closed.", attempts: 0) }
@@ -53,7 +53,7 @@ struct AttemptTests {
         }
     }
 
-    @Test("Metrics and errors have the sum")
+    @Test("Metrics and errors report the sum of all attempts")
     func metrics() async throws {
         let store = InsistentStore { $0 == 1 ? nil : StoreError(.busy, "Locked.", attempts: 10) }
         try await store.stockShirts()
@@ -71,7 +71,7 @@ struct AttemptTests {
         #expect(counter.totalValue == 34)
     }
 
-    @Test("A capacity beyond the greatest was asked for, when the store had to say so")
+    @Test("A restock above the maximum capacity counts an attempt only if the store had to refuse it")
     func aboveMaximum() async throws {
         let service = try ReservationService(store: InMemoryReservationStore())
         let bucket = Bucket.counted("shirt")
@@ -85,7 +85,7 @@ struct AttemptTests {
         }
     }
 
-    @Test("What is no claim counts too")
+    @Test("Attempts are also counted for calls other than claims, such as `extend`")
     func extending() async throws {
         let store = InsistentStore { _ in StoreError(.busy, "Locked.", attempts: 2) }
         let service = try ReservationService(store: store)

@@ -2,10 +2,11 @@ import Testing
 
 @testable import Reservations
 
-/// A step is an event, then `>`, then the batches that it starts. `+ann:ab` adds the call `ann` for the buckets `a` and `b`.
-/// `-ann` ends the batch that has `ann`, `!ann` makes her leave, and `@500` is a tick at that millisecond.
-/// `?8` stands for eight lone calls that are skipped, and `bob/400` for a batch that waits up to 400 ms for its turn.
-@Suite("The scheduler's decisions")
+/// Each step is an event, then `>`, then the batches that the event starts. `+ann:ab` adds the call `ann` for the
+/// buckets `a` and `b`. `-ann` ends the batch that contains `ann`, `!ann` removes that call, and `@500` is a tick at
+/// that millisecond. `?8` stands for eight single calls that are skipped, and `bob/400` for a batch that waits up to
+/// 400 ms for its turn.
+@Suite("The batch scheduler")
 struct BatchSchedulerTests {
     struct Case: CustomTestStringConvertible {
         let testDescription: String
@@ -119,14 +120,16 @@ struct BatchSchedulerTests {
         batch.calls.joined(separator: ",") + (batch.role.turnWait.map { "/\(Int($0 / .milliseconds(1)))" } ?? "")
     }
 
-    @Test("Turns begin only if a good share of the members is skipped", arguments: [(20, false), (30, true)])
+    @Test(
+        "Batches take turns only if a large enough share of their members is skipped",
+        arguments: [(20, false), (30, true)])
     func share(skipped: Int, takesTurns: Bool) {
         var policy = TurnPolicy()
         for _ in 0..<50 { policy.record(members: 100, skipped: skipped, at: start) }
         #expect(policy.takesTurns(at: start) == takesTurns)
     }
 
-    @Test("Queues are independent, and one ends with its last batch")
+    @Test("The scheduler's queues are independent, and a queue ends with its last batch")
     func queues() throws {
         var scheduler = Scheduler()
         let first = scheduler.add("ann", buckets: [1], to: "one", limits: BatchLimits(), at: start).start
@@ -136,7 +139,7 @@ struct BatchSchedulerTests {
         #expect(!scheduler.isActive("one") && scheduler.isActive("other"))
     }
 
-    @Test("Beyond about a thousand members under way, batches are small")
+    @Test("Batches become small once about a thousand members are in flight")
     func lockTable() throws {
         var scheduler = Scheduler()
         let limits = BatchLimits(places: 6)

@@ -3,8 +3,8 @@ import ReservationStoreConformance
 import Reservations
 import Synchronization
 
-/// Lets tasks meet after all of them have read and before any has written, so that a mistake shows in whatever order
-/// they run. They go on together; a later or a cancelled task goes on at once.
+/// A one-time barrier. It holds tasks after they have read and before any has written, so that a race shows regardless
+/// of scheduling. A task that arrives later, or is cancelled, does not wait.
 final class Rendezvous: Sendable {
     private struct State {
         var isOver = false
@@ -15,7 +15,7 @@ final class Rendezvous: Sendable {
 
     private let state = Mutex(State())
 
-    /// Returns whether the caller is one of those who met.
+    /// Waits until `count` tasks have arrived, and returns whether the caller was one of them.
     @discardableResult
     func meet(_ count: Int) async -> Bool {
         let number = state.withLock { state in
@@ -47,7 +47,7 @@ final class Rendezvous: Sendable {
     }
 }
 
-/// Claims are under way until two of them are: only for those that nothing keeps apart.
+/// Blocks a claim until a second one is in flight. Use it only if nothing serializes the claims.
 struct HasCompany: StoreWrapper {
     let inner: any ReservationStore
     let rendezvous = Rendezvous()
@@ -59,13 +59,13 @@ struct HasCompany: StoreWrapper {
 }
 
 extension MemoryTables {
-    /// Writes a hold without asking anything: what an application does whose schema has no constraints.
+    /// Writes a hold without any check, like an application whose schema has no constraints.
     mutating func writeUnchecked(_ claim: Claim, at now: Date) {
         for line in claim.cart.lines { rows[line.bucket]?.held += line.quantity }
         writeReservation(of: claim, at: now)
     }
 
-    /// All but the counters.
+    /// Writes the reservation and its ledger entries, but not the counters.
     mutating func writeReservation(of claim: Claim, at now: Date) {
         reservations[claim.id] = claim.reservation(at: now)
         holds.insert(claim.id)
@@ -86,7 +86,7 @@ extension Claim {
             hardDeadline: now.addingTimeInterval(totalHold / .seconds(1)), createdAt: now, resolvedAt: nil)
     }
 
-    /// The same with something else in it.
+    /// A copy with the given fields replaced.
     func with(
         id: ReservationID? = nil, limit: Int?? = .none, request: RequestKey?? = .none
     ) -> Claim {
@@ -96,7 +96,7 @@ extension Claim {
     }
 }
 
-/// F1: looks in one transaction, writes in another. One more than there are units see them free, of each bucket.
+/// F1: checks in one transaction and writes in another. For each bucket, one claim too many is made to see free units.
 struct ChecksThenWrites: StoreWrapper {
     let memory: InMemoryReservationStore
     private let buckets = Buckets()
@@ -134,7 +134,7 @@ struct ChecksThenWrites: StoreWrapper {
     }
 }
 
-/// F2: checks each line by itself.
+/// F2: checks each line separately.
 struct ChecksLineByLine: StoreWrapper {
     let memory: InMemoryReservationStore
     var inner: any ReservationStore { memory }
@@ -180,7 +180,7 @@ struct LocksWhilePaying: StoreWrapper {
     }
 }
 
-/// F7: counts the holder's own holds as those of others.
+/// F7: counts the holder's own holds as other holders' holds.
 struct CountsOwnAsOthers: StoreWrapper {
     let inner: any ReservationStore
 
@@ -198,7 +198,7 @@ struct CountsOwnAsOthers: StoreWrapper {
     }
 }
 
-/// F8: a cancellation changes the reservation and leaves the counter.
+/// F8: a cancellation changes the reservation, but not the counter.
 struct CancelsWithoutFreeing: StoreWrapper {
     let memory: InMemoryReservationStore
     var inner: any ReservationStore { memory }
@@ -214,14 +214,14 @@ struct CancelsWithoutFreeing: StoreWrapper {
     }
 }
 
-/// F9: holds stay counted when their time is up.
+/// F9: expired holds keep their units.
 struct NeverExpires: StoreWrapper {
     let inner: any ReservationStore
 
     func expire(_ buckets: [Bucket]?, limit: Int) async throws(StoreError) -> [Reservation] { [] }
 }
 
-/// F9: holds whose time is up count against their holder's limit.
+/// F9: expired holds count against their holder's limit.
 struct CountsOverdueHolds: StoreWrapper {
     let memory: InMemoryReservationStore
     var inner: any ReservationStore { memory }
@@ -235,7 +235,7 @@ struct CountsOverdueHolds: StoreWrapper {
     }
 }
 
-/// F10: takes a repeated request for a new one.
+/// F10: treats a repeated request as a new one.
 struct ForgetsRequests: StoreWrapper {
     let inner: any ReservationStore
 
@@ -244,7 +244,7 @@ struct ForgetsRequests: StoreWrapper {
     }
 }
 
-/// F10: tells who repeats a confirmation that it is too late.
+/// F10: refuses a repeated confirmation as a conflict.
 struct RefusesRepetition: StoreWrapper {
     let inner: any ReservationStore
 
@@ -255,7 +255,7 @@ struct RefusesRepetition: StoreWrapper {
     }
 }
 
-/// F10: confirms what has expired as though nothing had happened.
+/// F10: confirms an expired hold as if it were live.
 struct ConfirmsLateInSilence: StoreWrapper {
     let memory: InMemoryReservationStore
     var inner: any ReservationStore { memory }

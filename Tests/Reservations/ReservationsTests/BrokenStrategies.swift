@@ -17,7 +17,7 @@ private func failed(_ message: String) -> StrategyResult {
     StrategyResult(.failure(StoreError(.busy, message)), attempts: 1)
 }
 
-/// F2: asks for the same item several times, in parts.
+/// F2: splits each line into several claims.
 struct AsksInParts: ReservationStrategy {
     let name = "in parts"
 
@@ -36,7 +36,7 @@ struct AsksInParts: ReservationStrategy {
     }
 }
 
-/// F3: a lock for each holder keeps nobody apart.
+/// F3: includes the holder in the lock's name, so that the lock excludes no other holder.
 struct LocksHolders: ReservationStrategy {
     let name = "holder in the name"
     let locks: RedisLocks
@@ -48,7 +48,7 @@ struct LocksHolders: ReservationStrategy {
     }
 }
 
-/// F4: gives the lock back, then writes.
+/// F4: releases the lock before it writes.
 struct ReleasesEarly: ReservationStrategy {
     let name = "released early"
     let locks: RedisLocks
@@ -60,7 +60,7 @@ struct ReleasesEarly: ReservationStrategy {
     }
 }
 
-/// F5: takes one lock after the other, in the order in which the buyer happened to click.
+/// F5: takes the locks one by one, in the order in which the buyer clicked.
 struct LocksOneByOne: ReservationStrategy {
     let name = "one by one"
     let locks: RedisLocks
@@ -72,7 +72,7 @@ struct LocksOneByOne: ReservationStrategy {
         var leases: [Lease] = []
         var result: StrategyResult?
         for bucket in buckets {
-            // Does not wait for ever: the deadlock is answered as such.
+            // Report the deadlock instead of waiting forever.
             guard let lease = try? await locks.acquireIfAvailable("rsv:" + bucket.lockName) else {
                 result = failed("A deadlock.")
                 break
@@ -86,7 +86,7 @@ struct LocksOneByOne: ReservationStrategy {
     }
 }
 
-/// F12: a line in which everybody is served in turn, also those who are gone.
+/// F12: a queue that keeps waiting for callers who have left.
 final class WaitsForTheGone: ReservationStrategy {
     private struct Line {
         var next = 0
@@ -115,7 +115,7 @@ final class WaitsForTheGone: ReservationStrategy {
         return result
     }
 
-    /// Whether it came before the waiter was gone.
+    /// Waits for the ticket's turn. Returns false if the waiter was cancelled first.
     private func turn(of ticket: Int) async -> Bool {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in

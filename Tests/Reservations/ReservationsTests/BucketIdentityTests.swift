@@ -3,13 +3,13 @@ import Testing
 
 @testable import Reservations
 
-@Suite("Which buckets are the same")
+@Suite("Bucket equality and coding")
 struct BucketIdentityTests {
-    @Test("Two spellings of one letter are two buckets, as they are for a database")
+    @Test("Canonically equivalent Unicode names are different buckets, as they are in a database")
     func byBytes() throws {
         let composed = Bucket.counted("caf\u{E9}")
         let decomposed = Bucket.counted("cafe\u{301}")
-        #expect(composed.item == decomposed.item, "to Swift they are equal strings")
+        #expect(composed.item == decomposed.item, "Swift considers these strings equal")
         #expect(composed != decomposed)
         #expect(Set([composed, decomposed, .counted("caf\u{E9}")]).count == 2)
         #expect((composed < decomposed) != (decomposed < composed))
@@ -17,7 +17,7 @@ struct BucketIdentityTests {
         #expect(cart.lines.map(\.quantity) == [1, 1])
     }
 
-    @Test("A bucket is written as what it is, and read as one that can be made")
+    @Test("A bucket encodes only the fields of its kind, and decoding yields only valid buckets")
     func coding() throws {
         let written: [(Bucket, [String: String])] = [
             (.counted("shirt"), ["kind": "counted", "item": "shirt"]),

@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Lets a test see, hold up or fail a call, after the store has answered it.
+/// Lets a test observe, delay or fail a call after the store has answered it.
 private struct HookedStore: StoreWrapper, SeatingStore, BatchingStore {
     let memory = InMemoryReservationStore()
     let hook: @Sendable (String) async -> StoreError?
@@ -73,13 +73,13 @@ private struct HookedStore: StoreWrapper, SeatingStore, BatchingStore {
     }
 }
 
-@Suite("Calls beside other calls and changes", .timeLimit(.minutes(2)))
+@Suite("Calls that overlap with other calls and changes", .timeLimit(.minutes(2)))
 struct ChangedMeanwhileTests {
     private let hall = (1...6).map { StockLevel(.seat("hall", "A\($0)"), capacity: 1) }
     private let gate = Gate()
     private let calls = Tally()
 
-    /// Holds up the first call with this name.
+    /// A store that blocks the first call with this name until the gate opens.
     private func store(holding name: String) -> HookedStore {
         HookedStore { [gate, calls] in
             if $0 == name, calls.add() == 1 { await gate.wait() }
@@ -87,7 +87,7 @@ struct ChangedMeanwhileTests {
         }
     }
 
-    @Test("Under `locked`, seats that are requested during a refusal of the best seats are held with a token")
+    @Test("Under `locked`, seats requested while a best-seats request is being refused are still held with a token")
     func strategyOfEveryHold() async throws {
         let bed = try LockTestBed()
         let store = store(holding: "claim {none}")
@@ -108,7 +108,8 @@ struct ChangedMeanwhileTests {
         await bed.shutdown()
     }
 
-    @Test("A silent shared read delays only its own callers", arguments: ["shortages", "neighbours", "availability"])
+    @Test(
+        "A shared read that hangs delays only its own callers", arguments: ["shortages", "neighbours", "availability"])
     func silentRead(name: String) async throws {
         let service = try ReservationService(store: store(holding: name))
         try await service.inventory.set(hall, actor: "stock")
@@ -127,12 +128,14 @@ struct ChangedMeanwhileTests {
         let start = ContinuousClock.now
         await ask()
         #expect(try await best("second") == .held)
-        #expect(.now - start < .seconds(29), "A call has run into its deadline.")
+        #expect(.now - start < .seconds(29), "A call waited until its deadline.")
         gate.open()
         #expect(try await first.value == .held)
     }
 
-    @Test("A stocktake whose response is lost is skipped only if an earlier call has applied it", arguments: [1, 2])
+    @Test(
+        "A stocktake whose response is lost counts as a repetition only if an earlier call has applied it",
+        arguments: [1, 2])
     func lostStocktake(lostCall: Int) async throws {
         let store = HookedStore { [calls] in
             $0 == "count" && calls.add() == lostCall ? StoreError(.unavailable, "Lost.", effect: .unknown) : nil
@@ -155,7 +158,9 @@ struct ChangedMeanwhileTests {
         #expect(calls.value == 1)
     }
 
-    @Test("After an item becomes `queued`, earlier requests are repeated, new ones are refused, and halls are kept")
+    @Test(
+        "After an item becomes `queued`, old best-seats and mixed-cart requests replay, new ones fail, and halls stay cached"
+    )
     func becomesQueued() async throws {
         gate.open()
         let store = store(holding: "seats")

@@ -4,21 +4,21 @@ import Testing
 
 @Suite("The in-memory store", .timeLimit(.minutes(5)))
 struct ConformanceTests {
-    @Test("It keeps the contract", arguments: StoreConformance.storeChecks)
+    @Test("The in-memory store meets the store contract", arguments: StoreConformance.storeChecks)
     func contract(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("It keeps the contracts of orders and inventory", arguments: StoreConformance.shopChecks)
+    @Test("The in-memory store meets the contracts for orders and inventory", arguments: StoreConformance.shopChecks)
     func shop(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("Its audit finds orders that were broken by hand", arguments: Forgery.allCases)
+    @Test("The in-memory store's audit finds orders that were corrupted directly", arguments: Forgery.allCases)
     func audit(forgery: Forgery) async throws {
         let harness = MemoryHarness()
         try await forgery.expectFound(Rig(harness)) { ids in
@@ -48,21 +48,25 @@ struct ConformanceTests {
         }
     }
 
-    @Test("The failure catalogue, for each strategy", arguments: StoreConformance.catalogue, TestedStrategy.allCases)
+    @Test(
+        "Each strategy withstands the catalogue of failures in memory", arguments: StoreConformance.catalogue,
+        TestedStrategy.allCases)
     func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(MemoryHarness(), strategy) { try await check.run($0) }
         }
     }
 
-    @Test("It keeps the contract of batches", arguments: StoreConformance.batchingStoreChecks)
+    @Test("The in-memory store meets the contract for batches", arguments: StoreConformance.batchingStoreChecks)
     func batches(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
         }
     }
 
-    @Test("Group commit, for each strategy", arguments: StoreConformance.groupCommitChecks, TestedStrategy.allCases)
+    @Test(
+        "Each strategy passes the group commit checks in memory", arguments: StoreConformance.groupCommitChecks,
+        TestedStrategy.allCases)
     func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(MemoryHarness(), strategy) { try await check.run($0) }
@@ -70,7 +74,8 @@ struct ConformanceTests {
     }
 
     @Test(
-        "The best seats and windows of sale, for each strategy", arguments: StoreConformance.strategyChecks,
+        "Each strategy passes the checks of best seats and windows of sale in memory",
+        arguments: StoreConformance.strategyChecks,
         TestedStrategy.allCases)
     func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
@@ -78,14 +83,16 @@ struct ConformanceTests {
         }
     }
 
-    @Test("The failure catalogue of distributed locks", arguments: StoreConformance.lockChecks)
+    @Test(
+        "The in-memory store withstands the known failures of distributed locks", arguments: StoreConformance.lockChecks
+    )
     func lockCatalogue(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig(MemoryHarness(), .locked) { try await check.run($0) }
         }
     }
 
-    @Test("Random histories", arguments: UInt64(1)...24, TestedStrategy.allCases)
+    @Test("Random histories of calls keep the guarantees in memory", arguments: UInt64(1)...24, TestedStrategy.allCases)
     func histories(seed: UInt64, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {
             try await withRig(MemoryHarness(), strategy) { rig in

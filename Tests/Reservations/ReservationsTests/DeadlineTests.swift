@@ -25,7 +25,7 @@ struct DeadlineTests {
         continuation.finish()
     }
 
-    @Test("Every call ends by it, as busy when nothing was changed", arguments: 0..<9)
+    @Test("Every call ends at its deadline, and fails as busy if it changed nothing", arguments: 0..<9)
     func everyCall(number: Int) async throws {
         try await store.stock(shirt, 2)
         let id = try await ReservationService(store: store).reserve([Line(shirt)], for: "ann").id
@@ -54,7 +54,7 @@ struct DeadlineTests {
         #expect(try await store.ledger(ofItem: nil, after: 0, limit: 10).count == 2)
     }
 
-    @Test("Callers whose batch waits for a lock leave without effect")
+    @Test("Calls whose batch waits for a lock time out without effect")
     func batch() async throws {
         let bed = try LockTestBed()
         try await store.stock(shirt, 9)
@@ -69,7 +69,7 @@ struct DeadlineTests {
     }
 
     @Test(
-        "A call that asks the store several things has one deadline, under its own name",
+        "A call that makes several store requests has one deadline, and is counted under its own operation name",
         arguments: ["change", "partial-return"])
     func severalSteps(operation: String) async throws {
         var faults = InMemoryReservationStore.Faults()
@@ -92,7 +92,7 @@ struct DeadlineTests {
         #expect(try metrics.expectCounter("reservations_outcomes_total", labels).totalValue == 1)
     }
 
-    @Test("After an answer was lost, the outcome is unknown")
+    @Test("A call that times out after a lost response has an unknown outcome")
     func doubt() async throws {
         try await store.stock(shirt, 1)
         var faults = InMemoryReservationStore.Faults()
@@ -107,7 +107,7 @@ struct DeadlineTests {
         #expect(error?.code == .outcomeUnknown)
     }
 
-    @Test("A store that does not hear of it is not waited for")
+    @Test("A call ends at its deadline even if the store ignores cancellation")
     func deaf() async throws {
         let gate = Gate()
         defer { gate.open() }
@@ -123,7 +123,7 @@ struct DeadlineTests {
         #expect(error?.code == .outcomeUnknown)
     }
 
-    @Test("A request that keeps its place in a line, for another task, has an unknown outcome")
+    @Test("A call that times out while its request stays in the line for another task has an unknown outcome")
     func keptPlace() async throws {
         let gate = Gate()
         defer { gate.open() }
@@ -133,7 +133,7 @@ struct DeadlineTests {
             let other = Task { await rig.reserved("ann") }
             try await waitUntil("Ann waits") { rig.line.board.observers(of: RequestName(caller: "ann", key: "k")) == 1 }
             let impatient = try service(.queued(rig.line), over: rig.store)
-            // On a slow machine the time may be up before it has entered: then nothing was changed.
+            // On a slow machine the call may time out before it joins the line. It then fails as busy, so try again.
             var code = ReservationError.Code.busy
             while code == .busy, !Task.isCancelled {
                 do throws(ReservationError) {
@@ -146,7 +146,7 @@ struct DeadlineTests {
         }
     }
 
-    @Test("It ends the wait for a lock, whose own clock stands still")
+    @Test("The deadline ends the wait for a lock, even if the lock client's clock does not advance")
     func lock() async throws {
         let bed = try LockTestBed()
         try await store.stock(shirt, 1)

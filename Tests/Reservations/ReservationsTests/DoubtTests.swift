@@ -4,11 +4,11 @@ import Reservations
 import Synchronization
 import Testing
 
-/// A store whose first change goes on in the database after its connection broke, and is committed when the store has settled.
+/// A store whose first write keeps running after its connection breaks, and commits when the settling time is over.
 private final class LateStore: StoreWrapper {
     let memory = InMemoryReservationStore()
     let settlingTime: Duration
-    /// What is answered before that.
+    /// The result of requests that arrive before that commit.
     let early: ClaimOutcome?
     let earlyResolution: ResolutionOutcome?
     let asked = Tally()
@@ -58,8 +58,8 @@ private final class LateStore: StoreWrapper {
     }
 }
 
-/// A store whose first change of stock goes on in the database, under its key, after its connection broke: until the store
-/// has settled, or for ever.
+/// A store whose first restock keeps running after its connection breaks. Its key stays in progress until the settling
+/// time is over, or forever.
 private final class StockUnderWay: StoreWrapper {
     let memory = InMemoryReservationStore()
     let settlingTime: Duration
@@ -108,7 +108,9 @@ struct DoubtTests {
         }
     }
 
-    @Test("A refusal that comes before the first attempt is over is not told: its hold is", arguments: Refusal.allCases)
+    @Test(
+        "A refusal during the settling time is not reported, and the call returns the first attempt's hold",
+        arguments: Refusal.allCases)
     func lateCommit(refusal: Refusal) async throws {
         let store = LateStore(settling: Self.settling, early: refusal.outcome)
         try await store.stockShirts(1)
@@ -119,7 +121,7 @@ struct DoubtTests {
     }
 
     @Test(
-        "When it would take too long to know, the answer is that nobody knows, with when to ask",
+        "If settling would take too long, the call reports an unknown outcome and when to retry",
         arguments: Refusal.allCases)
     func tooLong(refusal: Refusal) async throws {
         let store = LateStore(settling: .seconds(600), early: refusal.outcome)
@@ -133,7 +135,7 @@ struct DoubtTests {
         #expect(store.asked.value == 2)
     }
 
-    @Test("A refusal that comes after the first attempt is over is told")
+    @Test("A refusal after the settling time is reported")
     func finalRefusal() async throws {
         let store = LateStore(settling: Self.settling, early: Refusal.holdLimit.outcome)
         try await store.stockShirts(1)
@@ -146,7 +148,7 @@ struct DoubtTests {
         #expect(error?.attempts == store.asked.value)
     }
 
-    @Test("However often the strategy has tried, an unknown effect is asked about again")
+    @Test("An attempt with an unknown effect is retried, even if the strategy has used up its attempts")
     func roundsAreNotTries() async throws {
         let store = ScriptedStore { number, _, _ in
             if number < 8 { return .success(.versionConflict) }
@@ -158,14 +160,14 @@ struct DoubtTests {
         #expect(store.asked.value == 9)
     }
 
-    @Test("A change of stock that is still under way is waited for")
+    @Test("A restock waits for its first attempt, which is still running")
     func lateStock() async throws {
         let store = StockUnderWay(settling: Self.settling, isEndless: false)
         let service = try ReservationService(store: store)
         #expect(try await service.restock(shirt, by: 5, actor: "stock").capacity == 5)
     }
 
-    @Test("A change of stock that stays under way may be asked for again with its key")
+    @Test("A restock whose first attempt never ends fails with a retryable error")
     func stockUnderWay() async throws {
         for (settling, code) in [
             (Duration.zero, ReservationError.Code.idempotencyInProgress), (.seconds(600), .outcomeUnknown),
@@ -179,7 +181,7 @@ struct DoubtTests {
         }
     }
 
-    @Test("A confirmation that is still under way is waited for")
+    @Test("A confirmation waits for its first attempt, which is still running")
     func lateConfirmation() async throws {
         let store = LateStore(settling: Self.settling, earlyResolution: .notFound)
         try await store.stockShirts()
@@ -189,7 +191,7 @@ struct DoubtTests {
         #expect(try await service.confirm(claim.id, for: "ann", key: "payment").state == .confirmed)
     }
 
-    @Test("An extension that may have been made is not told to be impossible")
+    @Test("An extension whose lost first attempt reached the hard deadline is not refused with `extension-limit`")
     func extensionOfUnknownEffect() async throws {
         let store = LateStore(settling: .zero)
         try await store.stockShirts()

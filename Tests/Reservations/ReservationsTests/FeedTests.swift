@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The feed as a sequence", .timeLimit(.minutes(5)))
 struct FeedTests {
-    @Test("It begins after its cursor, and ends with its task")
+    @Test("The event sequence starts after its cursor, and ends when its task is cancelled")
     func cancellation() async throws {
         try await withRig { rig in
             let (shop, heard) = (try ShopChecker(rig), Gate())
@@ -23,7 +23,8 @@ struct FeedTests {
         }
     }
 
-    @Test("It throws when events that it has delivered are lost, even if new ones have passed its cursor")
+    @Test(
+        "The event sequence throws if the store has lost delivered events, even after new ones have passed its cursor")
     func lostHistory() async throws {
         let store = InMemoryReservationStore()
         let service = try ReservationService(store: store)
@@ -37,7 +38,7 @@ struct FeedTests {
         #expect(try await refusalCode { try await events.next() }?.name == "invalid-request")
     }
 
-    @Test("A bookmark has the format in which consumers have stored it")
+    @Test("The format of bookmarks, which consumers store, does not change")
     func format() throws {
         let id = try #require(ReservationID("01930000-0000-7000-8000-000000000001"))
         let time = Date(timeIntervalSince1970: 1_780_000_000.125)
@@ -49,7 +50,7 @@ struct FeedTests {
                 == "b7-9d0afa8aa2df08fe")
     }
 
-    @Test("It throws when its store is closed, and for a cursor of another store")
+    @Test("The event sequence throws if its store is closed, or if its cursor is from another store")
     func errors() async throws {
         let store = InMemoryReservationStore()
         let feed = try ReservationService(store: store).feed

@@ -9,7 +9,7 @@ import Testing
 struct FlashSaleTests {
     private let shirt = Bucket.counted("shirt")
 
-    /// Counts what reaches the store, and holds it up.
+    /// Counts the claims and reads that reach the store, and can block them.
     private final class Counting: QueueingStoreWrapper {
         let queueing: any QueueingReservationStore = InMemoryReservationStore()
         let (claims, readers) = (Tally(), Tally())
@@ -55,7 +55,7 @@ struct FlashSaleTests {
     }
 
     @Test(
-        "Those who come during a read share the next, which finds their keys and what has changed",
+        "Buyers who arrive during a stock read share the next read, which sees their keys and any restock",
         arguments: [false, true])
     func sharedRead(isRestocked: Bool) async throws {
         let store = Counting()
@@ -66,7 +66,7 @@ struct FlashSaleTests {
         #expect(await buy(service, as: "second").value == "out-of-stock")
         let claims = store.claims.value
         let early = buy(service, as: "early")
-        try await waitUntil("a read is under way") { store.readers.value == 1 }
+        try await waitUntil("a read is in progress") { store.readers.value == 1 }
         if isRestocked { try await store.stock(shirt, 50) }
         let buyers = (["winner"] + (1...50).map { "buyer \($0)" }).map { buy(service, as: $0) }
         try await waitUntil("all wait") { service.waitingReaders == 51 }
@@ -77,7 +77,7 @@ struct FlashSaleTests {
         #expect(store.claims.value - claims == (isRestocked ? 51 : 1))
     }
 
-    @Test("A claim for what is sold out asks the store once")
+    @Test("A claim for a sold-out item makes one call to the store")
     func doomedClaim() async throws {
         let store = InMemoryReservationStore()
         try await store.stock(shirt, 1)
@@ -94,7 +94,7 @@ struct FlashSaleTests {
     }
 
     @Test(
-        "Buyers who miss seats of one hall at once are each offered the free seats near their own",
+        "Concurrent buyers of taken seats in one hall are each offered the free seats nearest to their choice",
         arguments: [30, 5_000])
     func alternatives(size: Int) async throws {
         let store = InMemoryReservationStore()
@@ -114,7 +114,7 @@ struct FlashSaleTests {
         }
     }
 
-    @Test("Nobody takes a lock or joins a line to hear that it is sold out")
+    @Test("A request for a sold-out item is refused without taking a lock or joining a line")
     func soldOut() async throws {
         let store = Counting()
         store.afterRead.open()
@@ -131,7 +131,7 @@ struct FlashSaleTests {
         }
     }
 
-    @Test("Most of those who wait for the lock when the last unit goes do not take it")
+    @Test("When the last unit is sold, most buyers who wait for the lock are refused without taking it")
     func backlog() async throws {
         let (store, bed) = (Counting(), try LockTestBed())
         store.afterRead.open()
@@ -147,7 +147,7 @@ struct FlashSaleTests {
 
     @TaskLocal private static var buyer = ""
 
-    @Test("A user's store sees the task-local values of a buyer who has waited for a turn")
+    @Test("A custom store sees the task-local values of a buyer who has waited for a turn")
     func taskLocals() async throws {
         let strangers = Tally()
         let store = ScriptedStore { _, claim, _ in
@@ -161,7 +161,7 @@ struct FlashSaleTests {
         #expect(strangers.value == 0)
     }
 
-    @Test("Optimistic carts that overlap take turns, too")
+    @Test("Optimistic claims with overlapping carts take turns, so none conflicts")
     func carts() async throws {
         let store = Counting()
         store.afterRead.open()
@@ -169,7 +169,7 @@ struct FlashSaleTests {
         let buckets = ["a", "b", "c"].map(Bucket.counted)
         for bucket in buckets { try await store.stock(bucket, 1_000) }
         let service = try service(store, .optimistic(attempts: 1))
-        // Each set of the three, twenty times.
+        // Each non-empty subset of the three buckets, twenty times.
         let buyers = (0..<140).map { number in
             let lines = buckets.indices.filter { (number % 7 + 1) >> $0 & 1 == 1 }.map { Line(buckets[$0]) }
             return Task { try await service.reserve(lines, for: "buyer \(number)") }
@@ -178,14 +178,14 @@ struct FlashSaleTests {
         #expect(try await store.states(of: buckets).map(\.held) == [80, 80, 80])
     }
 
-    @Test("Optimistic buyers of one process take turns, and one that leaves holds up nobody")
+    @Test("Optimistic claims of one process take turns, and a cancelled one delays no other")
     func turns() async throws {
         let store = Counting()
         store.afterRead.open()
         try await store.stock(shirt, 100)
         let service = try service(store, .optimistic(attempts: 1))
         let first = buy(service, as: "first")
-        try await waitUntil("the first has read its version") { store.claims.value == 1 }
+        try await waitUntil("the first buyer has read its version") { store.claims.value == 1 }
         let buyers = (1...150).map { buy(service, as: "buyer \($0)") }
         let leaver = buy(service, as: "leaver")
         leaver.cancel()

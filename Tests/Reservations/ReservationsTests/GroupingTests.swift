@@ -49,7 +49,7 @@ struct GroupingTests {
         (first, StoreError(.closed, "A closed store."), skipping, .retry(first)),
     ]
 
-    @Test("A write regroups without using up a try only if its batch may be to blame")
+    @Test("A write changes its group without using up a try only if its batch may have caused the failure")
     func table() {
         for row in Self.rows {
             #expect(row.from.next(after: row.error, in: row.batch) == row.next, "\(row)")

@@ -2,7 +2,7 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-/// Loses the response to its first write, and lets somebody else act before the repetition.
+/// Loses the response to its first write, and runs another call before the retry.
 private struct OvertakenStore: StoreWrapper {
     let inner: any ReservationStore
     let meanwhile: @Sendable () async throws -> Void
@@ -40,7 +40,7 @@ struct InconclusiveRefusalTests {
     }
 
     @Test(
-        "A refusal stands only if it proves that the first attempt had no effect",
+        "After a lost response, a refusal is reported only if it proves that the first attempt had no effect",
         arguments: [
             ("pay", "erase", nil), ("confirm", "erase", "outcome-unknown"), ("cancel", "erase", "outcome-unknown"),
             ("confirm", "return", "outcome-unknown"), ("extend", "cancel", "outcome-unknown"),

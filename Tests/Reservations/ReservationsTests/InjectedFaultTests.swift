@@ -4,7 +4,7 @@ import RedisLocksTesting
 import Reservations
 import Testing
 
-/// What the article "Testing your service" promises.
+/// Checks the behaviour that the article "Testing your service" describes.
 @Suite("Testing a service", .timeLimit(.minutes(5)))
 struct InjectedFaultTests {
     private let seat = Bucket.seat("concert", "A12")
@@ -23,7 +23,7 @@ struct InjectedFaultTests {
         try await service.availability(of: seat.item).first?.available
     }
 
-    @Test("An outage changes nothing, and ends")
+    @Test("A call during an injected outage changes nothing, and succeeds after `heal()`")
     func outage() async throws {
         let store = InMemoryReservationStore()
         let service = try await opened(store)
@@ -37,7 +37,7 @@ struct InjectedFaultTests {
         #expect(try await service.reserve([Line(seat)], for: "ann", key: "click").state == .held)
     }
 
-    @Test("The answer to a request is lost once, and nobody notices")
+    @Test("A call whose response is lost once succeeds, and takes effect once")
     func lostAnswer() async throws {
         let store = InMemoryReservationStore()
         let service = try await opened(store)
@@ -47,10 +47,10 @@ struct InjectedFaultTests {
         store.inject(.lostAnswer, times: 1)
         let sold = try await service.confirm(held.id, for: "ann", key: "payment")
         #expect(sold.id == held.id && sold.state == .confirmed)
-        #expect(try await service.ledger().count == 3, "each was done once")
+        #expect(try await service.ledger().count == 3, "each call took effect once")
     }
 
-    @Test("When all answers are lost the outcome is unknown, and the same request finds it later")
+    @Test("If every response is lost, the outcome is unknown, and repeating the request later returns the hold")
     func lostAnswers() async throws {
         let store = InMemoryReservationStore()
         let service = try await opened(store)
@@ -64,7 +64,7 @@ struct InjectedFaultTests {
         #expect(try await service.reserve([Line(seat)], for: "ann", key: "click").state == .held)
     }
 
-    @Test("With the bed's clock, a hold expires when that moves, and is counted until a sweep")
+    @Test("A hold expires when the test bed's clock advances, and its units stay held until a sweep")
     func time() async throws {
         try await LockTestBed.with { bed in
             let start = bed.now
@@ -84,7 +84,7 @@ struct InjectedFaultTests {
         }
     }
 
-    @Test("Fifty buyers want one seat under its lock, and one gets it")
+    @Test("Under `locked`, exactly one of fifty buyers gets a seat")
     func rush() async throws {
         try await LockTestBed.with { bed in
             let service = try await opened(InMemoryReservationStore(), .locked(bed.locks))

@@ -1,7 +1,7 @@
 import Reservations
 import Testing
 
-/// What an idempotency key names: one call, among those of the same kind about the same thing.
+/// An idempotency key identifies one call among the calls of the same operation on the same object.
 @Suite("Idempotency keys", .timeLimit(.minutes(5)))
 struct KeyTests {
     private let shirt = Bucket.counted("shirt")
@@ -32,7 +32,7 @@ struct KeyTests {
         for _ in 0..<2 {
             _ = try await service.extend(held.id, for: "ann", ttl: .seconds(600), key: "order")
         }
-        // What was held and what became of it are asked for by the same key, in either order.
+        // The same key replays both the confirmation and the hold, in either order.
         for _ in 0..<2 {
             #expect(try await service.confirm(held.id, for: "ann", key: "order").state == .confirmed)
             #expect(try await service.reserve([Line(shirt)], for: "ann", key: "order").id == held.id)
@@ -44,11 +44,11 @@ struct KeyTests {
         #expect(try await service.availability(of: "shirt").first?.sold == 1)
     }
 
-    @Test("The number of a delivery serves for each of its items, once")
+    @Test("One delivery's key can restock each of its buckets once")
     func deliveries() async throws {
         let service = try await service()
         let seats = ["A12", "A13"].map { Bucket.seat("concert", $0) }
-        // Their names are the same words.
+        // These two buckets are described by the same words.
         let items = [Bucket.counted("a seat b"), .seat("a", "b")]
         for _ in 0..<2 {
             for bucket in seats + items {
@@ -61,7 +61,7 @@ struct KeyTests {
         #expect(error?.code == .idempotencyKeyReused)
     }
 
-    @Test("The same call with other parameters is a mistake")
+    @Test("Reusing a key with different parameters is refused")
     func reused() async throws {
         let service = try await service()
         let held = try await service.reserve([Line(shirt)], for: "ann", key: "order")
@@ -72,7 +72,7 @@ struct KeyTests {
         #expect(extended == "idempotency-key-reused")
     }
 
-    @Test("A second payment is refused, and the first is not")
+    @Test("A second payment is refused, and repeating the first succeeds")
     func secondPayment() async throws {
         let service = try await service()
         let held = try await service.reserve([Line(shirt)], for: "ann")
@@ -84,14 +84,14 @@ struct KeyTests {
         #expect(try await service.confirm(held.id, for: "ann", key: "payment 1").state == .confirmed)
     }
 
-    @Test("A payment that came too late, and took the units again, is known by either reservation")
+    @Test("A late payment that took the units again can be repeated with the old or the new reservation id")
     func latePayment() async throws {
         let harness = MemoryHarness()
         let service = try await service(harness, late: .rehold)
         let held = try await service.reserve([Line(shirt)], for: "ann", key: "order")
         try await harness.age(held.id, by: .seconds(700))
         let confirmed = try await service.confirm(held.id, for: "ann", key: "payment 1")
-        // Whoever begins anew after a crash is told the new id, and confirms that one.
+        // A caller that starts over after a crash gets the new id, and confirms that one.
         let found = try await service.reserve([Line(shirt)], for: "ann", key: "order")
         #expect(found.id == confirmed.id && found.id != held.id)
         for id in [held.id, confirmed.id] {
@@ -104,7 +104,7 @@ struct KeyTests {
         #expect(try await service.availability(of: "shirt").first?.sold == 1)
     }
 
-    @Test("A store without a lookup of its own is asked for a key by a change that has no effect")
+    @Test("The default `hasRequest` finds a key without changing the store")
     func defaultLookup() async throws {
         let store = ScriptedStore { _, _, _ in nil }
         try await store.stockShirts()

@@ -6,7 +6,7 @@ struct LimitTests {
     private let shirt = Bucket.counted("shirt")
 
     @Test(
-        "What is beyond a limit is refused with its place in the request",
+        "A cart that exceeds a limit is refused with a pointer to the invalid field",
         arguments: [
             ([], "/lines"), (Array(repeating: Line(.counted("shirt")), count: 51), "/lines"),
             ([Line(.counted("shirt"), quantity: 0)], "/lines/0/quantity"),
@@ -26,7 +26,7 @@ struct LimitTests {
         #expect(error?.isRetryable == false)
     }
 
-    @Test("What is at a limit is not refused")
+    @Test("A request that is exactly at the limits is accepted")
     func atTheLimit() async throws {
         let service = try ReservationService(store: InMemoryReservationStore())
         try await service.restock(shirt, by: 1_000, actor: "stock")
@@ -37,7 +37,9 @@ struct LimitTests {
         _ = try await service.extend(held.id, for: longest, ttl: .seconds(10))
     }
 
-    @Test("Holders, keys and actors", arguments: ["", "a\nb", "a\u{0}", "\u{7F}", String(repeating: "é", count: 129)])
+    @Test(
+        "A holder, key or actor that is empty, too long or has a control character is refused",
+        arguments: ["", "a\nb", "a\u{0}", "\u{7F}", String(repeating: "é", count: 129)])
     func texts(text: String) async throws {
         let service = try ReservationService(store: InMemoryReservationStore())
         let holder = await #expect(throws: ReservationError.self) {
@@ -55,7 +57,7 @@ struct LimitTests {
         #expect(actor?.message.hasPrefix("The actor ") == true)
     }
 
-    @Test("No text with a control character reaches the store", arguments: ["ann\u{0}", "a\u{1F}b", ""])
+    @Test("Reads refuse text that is empty or has a control character", arguments: ["ann\u{0}", "a\u{1F}b", ""])
     func reading(text: String) async throws {
         let service = try ReservationService(store: InMemoryReservationStore())
         let status = await #expect(throws: ReservationError.self) { try await service.status(.make(), for: text) }
@@ -70,7 +72,7 @@ struct LimitTests {
         #expect(ledger?.pointers == ["/item"])
     }
 
-    @Test("How long a hold may be asked for", arguments: [0, -5, 9, 3_601, 1_000_000])
+    @Test("A TTL outside the allowed range is refused", arguments: [0, -5, 9, 3_601, 1_000_000])
     func holds(seconds: Int) async throws {
         let service = try ReservationService(store: InMemoryReservationStore())
         let error = await #expect(throws: ReservationError.self) {
@@ -111,7 +113,7 @@ struct LimitTests {
         .init(testDescription: "endless patience") { $0.settlingPatience = .seconds(601) },
     ]
 
-    @Test("Configurations that make no sense are refused with a sentence", arguments: bad)
+    @Test("An invalid configuration is refused with an explanation", arguments: bad)
     func configurations(bad: BadConfiguration) {
         var configuration = ReservationService.Configuration()
         bad.change(&configuration)

@@ -5,7 +5,7 @@ import Reservations
 import Synchronization
 import Testing
 
-@Suite("What a distributed lock can be asked for", .timeLimit(.minutes(5)))
+@Suite("The lock names of buckets", .timeLimit(.minutes(5)))
 struct LockNameTests {
     private func stocked(_ buckets: [Bucket]) async throws -> ScriptedStore {
         let store = ScriptedStore { _, _, _ in nil }
@@ -14,7 +14,7 @@ struct LockNameTests {
     }
 
     @Test(
-        "A cart with more buckets than locks may be taken at once is refused, and as many are served",
+        "A cart with more buckets than can be locked at once is refused, and one at that limit is granted",
         arguments: [Strategy.LockOptions.Unavailability.failClosed, .fallback])
     func manyBuckets(policy: Strategy.LockOptions.Unavailability) async throws {
         let buckets = (10...26).map { Bucket.counted("item \($0)") }
@@ -36,7 +36,7 @@ struct LockNameTests {
         }
     }
 
-    @Test("What Redis locks refuse is told, and not worked around by the fallback")
+    @Test("A lock name that the lock client refuses is reported as misconfigured, and does not trigger the fallback")
     func misconfigured() async throws {
         try await LockTestBed.with { bed in
             let store = try await stocked([.counted("shirt")])
@@ -52,7 +52,7 @@ struct LockNameTests {
         }
     }
 
-    @Test("No two buckets have one lock, nor has any that of a waiting line")
+    @Test("Each bucket's lock name differs from those of other buckets and of waiting lines")
     func distinctNames() {
         let items = [
             "a", "a/", "a//", "/a", "a/seat", "a/seat/b", "a/seat/b/seat/c", "a/night/2026-12-24", "fence", "fence/",
@@ -65,10 +65,10 @@ struct LockNameTests {
         let names = buckets.map { Array((Strategy.LockOptions().prefix + $0.lockName).utf8) }
         let lines = (0..<1_024).map { Array("\(WaitingLine.Configuration().lockPrefix)\($0)".utf8) }
         #expect(Set(names + lines).count == names.count + lines.count)
-        #expect(Bucket.counted("shirt").lockName == "shirt", "as before: processes of several versions share it")
+        #expect(Bucket.counted("shirt").lockName == "shirt", "processes of all versions must use this name")
     }
 
-    @Test("Two spellings of one letter are two locks")
+    @Test("Canonically equivalent Unicode names get different locks")
     func spellings() async throws {
         let names = ["caf\u{E9}", "cafe\u{301}"]
         try await LockTestBed.with { bed in
@@ -87,10 +87,10 @@ struct LockNameTests {
     }
 
     @Test(
-        "No bucket has the name of a fencing counter",
+        "A bucket whose name could collide with the lock client's own keys is refused",
         arguments: [
             Bucket.counted("shirt:fence"), .counted(":fence"), .seat("hall", "A1:fence"), .seat("hall:fence", "A1"),
-            // To Swift's strings the first scalar and the colon are one character.
+            // Swift treats U+0600 and the colon after it as one character.
             .counted("shirt\u{600}:fence"), .counted("redis-locks:boot"), .night("room:fence", "2026-12-24"),
         ])
     func fenceNames(bucket: Bucket) async throws {
@@ -106,7 +106,8 @@ struct LockNameTests {
     }
 
     @Test(
-        "Names that only look like it are names", arguments: ["fence", "shirt:fences", "shirt:Fence", ":fence shirt"])
+        "Item names that only resemble a fencing counter's key are accepted",
+        arguments: ["fence", "shirt:fences", "shirt:Fence", ":fence shirt"])
     func otherNames(item: String) async throws {
         try await LockTestBed.with { bed in
             let store = try await stocked([.counted(item)])

@@ -28,7 +28,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("What was never stocked gets no lock, so that nobody can fill Redis with counters for names he makes up")
+    @Test("An unknown bucket gets no lock, so that made-up names cannot fill Redis with counters")
     func unknownBucket() async throws {
         try await LockTestBed.with { bed in
             let service = try ReservationService(
@@ -45,7 +45,7 @@ struct LockedStrategyTests {
     }
 
     @Test(
-        "Redis has forgotten its counters, and its clock was ahead before: one claim is refused by the row, and the next try is not"
+        "If Redis issues tokens below the row's fence, the first try is refused and the retry succeeds"
     )
     func countersBehind() async throws {
         try await LockTestBed.with { bed in
@@ -57,13 +57,13 @@ struct LockedStrategyTests {
             let result = try await claim(bed, in: store, by: "bob")
             #expect(try result.outcome.get().reservation != nil)
             #expect(result.staleFences == 1)
-            // Others may have got tokens in the hour after that, and not have written yet.
+            // Other holders may have got tokens in the hour after `seen`, and not have written yet.
             let next = try #require(try await store.states(of: [.counted("shirt")]).first?.fence)
             #expect(next > seen + 3_600_000_000)
         }
     }
 
-    @Test("A row whose fence is far ahead of all clocks is followed step by step, and not driven on")
+    @Test("If a row's fence is far ahead of all clocks, tokens are raised only slightly above it")
     func farAhead() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.maximumTokenLead = .seconds(100 * 365 * 86_400)
@@ -78,7 +78,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("Redis is away and the policy is to fail: nothing is written, and the buyer may come again")
+    @Test("If Redis is down under `failClosed`, nothing is written and the error is retryable")
     func failClosed() async throws {
         try await LockTestBed.with { bed in
             let store = InMemoryReservationStore()
@@ -101,7 +101,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("Redis is away and the policy is to go on: the row decides, and the result says so")
+    @Test("If Redis is down under `fallback`, the store decides without a lock and the result says so")
     func fallback() async throws {
         try await LockTestBed.with { bed in
             let store = InMemoryReservationStore()
@@ -119,7 +119,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("Once Redis is known to be away, one claim at a time asks it and the others do not wait, until it is back")
+    @Test("While Redis is known to be down, one claim at a time probes it and the others fall back without waiting")
     func outage() async throws {
         try await LockTestBed.with { bed in
             let store = InMemoryReservationStore()
@@ -138,7 +138,7 @@ struct LockedStrategyTests {
             let tasks = ["bob", "cid", "dan"].map { holder in
                 Task(executorPreference: bed.executor) { await claim(holder) }
             }
-            // The clock stands still.
+            // The clock does not advance here, so only the claims that do not wait can finish.
             await bed.settle()
             #expect(ended.withLock { $0 } == [true, true, true])
             bed.nodes[0].heal()
@@ -151,7 +151,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("Redis is away and so many wait for it that no more may: that is no reason to refuse")
+    @Test("If Redis is down and the lock client has too many waiters, a claim still falls back")
     func crowdedOutage() async throws {
         var configuration = RedisLocks.Configuration()
         configuration.maximumWaiters = 1
@@ -173,7 +173,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("Somebody else has the lock for too long: busy, without having asked the store, whatever the policy")
+    @Test("A claim that waits too long for a held lock fails as busy without asking the store, even under `fallback`")
     func waitTimesOut() async throws {
         try await LockTestBed.with { bed in
             let store = ScriptedStore { _, _, _ in nil }
@@ -192,7 +192,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("A stale fence is dropped and counted; after three the buyer is told to come again")
+    @Test("A claim with a stale fence is counted and retried under a new lease, for at most three tries")
     func staleFences() async throws {
         try await LockTestBed.with { bed in
             let store = ScriptedStore { _, claim, _ in .success(.staleFence(claim.cart.buckets[0], seen: 99)) }
@@ -211,12 +211,12 @@ struct LockedStrategyTests {
             #expect(second.staleFences == 1)
             #expect(try second.outcome.get().reservation != nil)
             let seen = tokens.withLock { $0 }
-            #expect(seen.count == 2 && seen[0] < seen[1], "the second try has a lease of its own: \(seen)")
+            #expect(seen.count == 2 && seen[0] < seen[1], "the second try has a new lease: \(seen)")
         }
     }
 
     @Test(
-        "The lease is lost while the statement is under way: what the store answers counts",
+        "If the lease is lost while the statement runs, the store's answer still counts",
         arguments: [
             LockTestBed.Loss.taken, .expired,
         ])
@@ -238,7 +238,7 @@ struct LockedStrategyTests {
         await bed.shutdown()
     }
 
-    @Test("The loss of the lease cancels the statement: not the caller's cancellation, and tried again by the service")
+    @Test("The service retries a statement that was cancelled because its lease was lost")
     func lossCancels() async throws {
         let bed = try LockTestBed()
         let store = ScriptedStore { number, _, _ in
@@ -252,7 +252,7 @@ struct LockedStrategyTests {
         await bed.shutdown()
     }
 
-    @Test("A statement that the loss of the lease has cancelled is answered as busy, not as cancelled")
+    @Test("A statement that was cancelled because its lease was lost is reported as busy, not as cancelled")
     func lossIsNoCancellation() async throws {
         try await LockTestBed.with { bed in
             let store = ScriptedStore { _, _, _ in .failure(StoreError(.cancelled, "Cancelled by its task.")) }
@@ -264,7 +264,7 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("A buyer who walks away while he waits for the lock is not served by the fallback")
+    @Test("A claim that is cancelled while it waits for the lock does not fall back")
     func cancelledWhileWaiting() async throws {
         let bed = try LockTestBed()
         let store = ScriptedStore { _, _, _ in nil }
@@ -284,7 +284,7 @@ struct LockedStrategyTests {
         await bed.shutdown()
     }
 
-    @Test("A cart needs one lock for each bucket, named without its holder")
+    @Test("A cart takes one lock per bucket, and the names do not include the holder")
     func names() async throws {
         try await LockTestBed.with { bed in
             let buckets: [Bucket] = [.counted("shirt"), .seat("hall", "A1"), .night("room", "2026-12-24")]
@@ -306,7 +306,7 @@ struct LockedStrategyTests {
     }
 }
 
-/// Holds up its first claim, which goes on whatever becomes of its task.
+/// Blocks claims until `resume` opens, and then completes them even if their task was cancelled.
 struct PausedStore: StoreWrapper {
     let inner: any ReservationStore
     let arrived: Gate

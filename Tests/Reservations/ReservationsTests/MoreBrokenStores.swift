@@ -3,7 +3,7 @@ import ReservationStoreConformance
 import Reservations
 import Synchronization
 
-/// F11: does not look at the token.
+/// F11: ignores the fencing token.
 struct IgnoresFences: StoreWrapper {
     let inner: any ReservationStore
 
@@ -29,7 +29,7 @@ struct RaisesFencesInVain: StoreWrapper {
     }
 }
 
-/// Does not look at the versions.
+/// Ignores the versions of an optimistic claim.
 struct IgnoresVersions: StoreWrapper {
     let inner: any ReservationStore
 
@@ -39,7 +39,7 @@ struct IgnoresVersions: StoreWrapper {
     }
 }
 
-/// F13: everybody may hold everything.
+/// F13: ignores the holder's limit.
 struct HasNoHoldLimit: StoreWrapper {
     let inner: any ReservationStore
 
@@ -48,7 +48,8 @@ struct HasNoHoldLimit: StoreWrapper {
     }
 }
 
-/// F13: counts the holder's holds in one transaction, and makes the next in another. One more than is allowed count none.
+/// F13: counts the holder's holds in one transaction, and adds a hold in another. One claim too many is made to count
+/// zero.
 struct CountsHoldsApart: StoreWrapper {
     let memory: InMemoryReservationStore
     let rendezvous = Rendezvous()
@@ -64,7 +65,7 @@ struct CountsHoldsApart: StoreWrapper {
     }
 }
 
-/// F14: reads the counter, adds, and writes the sum. Only once, lest one lost update makes up for another.
+/// F14: reads the counter, adds, and writes the sum. It races only once, so that lost updates cannot cancel out.
 struct ReadsThenWritesSums: StoreWrapper {
     let memory: InMemoryReservationStore
     let rendezvous = Rendezvous()
@@ -82,19 +83,19 @@ struct ReadsThenWritesSums: StoreWrapper {
             }
             return claim.reservation(at: now)
         }
-        // Was one of them over before the other writes, nothing would be lost. A task of its own, for both come here, and
-        // none may go on alone because it is cancelled.
+        // Neither claim may return before both have written, or no update would be lost. The wait runs in its own task,
+        // so that cancellation cannot cut it short.
         await Task { _ = await written.meet(2) }.value
         return .held(reservation)
     }
 }
 
-/// F15: looks the key up, reserves, and writes the key down: three transactions.
+/// F15: looks up the key, reserves, and records the key in three separate transactions.
 struct RecordsApart: StoreWrapper {
     enum Mishap: Equatable {
         /// The first process dies before the last transaction.
         case death
-        /// This buyer's second click comes before the first is written down.
+        /// This buyer's second click arrives before the first one's key is recorded.
         case doubleClick(by: String)
     }
 
@@ -141,7 +142,7 @@ struct RecordsRefusals: StoreWrapper {
     }
 }
 
-/// Takes any holder for the owner.
+/// Lets any holder confirm, cancel or return a reservation.
 struct IgnoresOwners: StoreWrapper {
     let inner: any ReservationStore
 
@@ -153,7 +154,7 @@ struct IgnoresOwners: StoreWrapper {
     }
 }
 
-/// Holds line after line, and does not take back what it has when one is short.
+/// Holds line by line, and does not release the other lines when one lacks stock.
 struct HoldsInPart: StoreWrapper {
     let memory: InMemoryReservationStore
     var inner: any ReservationStore { memory }
@@ -183,7 +184,7 @@ struct KeepsNoLedger: StoreWrapper {
     }
 }
 
-/// Ends a hold that is being ended by somebody else.
+/// Frees an expired hold's units twice, as if two sweepers had both ended it.
 struct ExpiresTwice: StoreWrapper {
     let memory: InMemoryReservationStore
     var inner: any ReservationStore { memory }
@@ -197,7 +198,7 @@ struct ExpiresTwice: StoreWrapper {
     }
 }
 
-/// Fails at every tenth claim, and leaves nothing behind.
+/// Fails every tenth claim, without any effect.
 final class FailsNowAndThen: StoreWrapper {
     let inner: any ReservationStore
     private let claims = Atomic(0)
@@ -214,7 +215,7 @@ final class FailsNowAndThen: StoreWrapper {
     }
 }
 
-/// Compares holders as Swift compares strings.
+/// Compares holders by Unicode equivalence, as `String` does, instead of by bytes.
 struct ComparesTexts: StoreWrapper {
     let inner: any ReservationStore
 

@@ -6,7 +6,7 @@ struct NewNameTests {
     private let store = InMemoryReservationStore()
 
     @Test(
-        "One that looks like another, or like none, is refused with what is in it",
+        "A new name with surrounding spaces or invisible characters is refused, and the error names the character",
         arguments: [
             (Bucket.seat("hall", "H1 "), "U+0020"), (.seat("hall", "H1\u{A0}"), "U+00A0"),
             (.seat("hall", " "), "U+0020"),
@@ -22,7 +22,7 @@ struct NewNameTests {
     }
 
     @Test(
-        "One that only spells an existing one otherwise is refused, with both spellings",
+        "A new name that is canonically equivalent to an existing one is refused, and the error shows both spellings",
         arguments: [
             ("\u{E9}1", "e\u{301}1"), ("\u{1100}\u{1161}", "\u{AC00}"), ("\u{EA}\u{323}", "\u{1EC7}"),
             ("\u{212A}1", "K1"), ("K1", "\u{212A}1"),
@@ -38,13 +38,13 @@ struct NewNameTests {
         }
         #expect(error?.message.ranges(of: " is spelled ").count == 2)
         #expect(try await store.states(of: [new]).isEmpty)
-        // Twins from before are stocked both.
+        // If the store already has both spellings, both can be restocked.
         try await store.stock(new, 0)
         #expect(try await service.restock(new, by: 1, actor: "test", key: "k").capacity == 1)
     }
 
     @Test(
-        "A hall of more than a page is read whole, and a twin is found in it, also among the seats that were just made")
+        "A hall of several pages is read completely, and equivalent labels are found among both old and new seats")
     func largeHall() async throws {
         for number in 0...10_000 { try await store.stock(.seat("hall", "\u{E9}\(number)"), 1) }
         let service = try ReservationService(store: store)
@@ -60,7 +60,7 @@ struct NewNameTests {
         }
     }
 
-    @Test("Those that exist are stocked and sold, and their item gets more seats")
+    @Test("Existing buckets with spaces around their names can be restocked and sold, and their item can get new seats")
     func existing() async throws {
         let (seat, shirt) = (Bucket.seat("hall ", "H1 "), Bucket.counted(" shirt"))
         for bucket in [seat, shirt] { try await store.stock(bucket, 0) }

@@ -8,9 +8,9 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-@Suite("What operators see", .timeLimit(.minutes(5)))
+@Suite("Metrics and logs", .timeLimit(.minutes(5)))
 struct ObserverTests {
-    /// Bound to the task of each test: the system of the whole process belongs to nobody here.
+    /// Each test binds this to its own task, because tests must not bootstrap the process-wide metrics system.
     private let metrics = TestMetrics()
     private let shirt = Bucket.counted("shirt")
 
@@ -29,7 +29,7 @@ struct ObserverTests {
         return try ReservationService(store: store, configuration: .with(Strategy(strategy)), logger: logger)
     }
 
-    /// Answers the same each time.
+    /// A strategy that always returns the same result.
     private struct Fixed: ReservationStrategy {
         let name: String
         let result: StrategyResult
@@ -37,7 +37,9 @@ struct ObserverTests {
         func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult { result }
     }
 
-    @Test("Outcomes by operation, code and strategy; attempts; stale fences; fallbacks; times")
+    @Test(
+        "Metrics record outcomes by operation, code and strategy, and also attempts, stale fences, fallbacks and durations"
+    )
     func counting() async throws {
         let store = InMemoryReservationStore()
         try await store.stockShirts(1)
@@ -81,7 +83,7 @@ struct ObserverTests {
         }
     }
 
-    @Test("Messages are constant, and neither holders nor keys are in them")
+    @Test("Log messages are constant, and no entry contains a holder or a key")
     func secrets() async throws {
         let store = InMemoryReservationStore()
         let handler = InMemoryLogHandler()

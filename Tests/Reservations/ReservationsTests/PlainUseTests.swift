@@ -4,9 +4,9 @@ import RedisLocksTesting
 import Reservations
 import Testing
 
-@Suite("What people write without thinking twice", .timeLimit(.minutes(5)))
+@Suite("Everyday use of the API", .timeLimit(.minutes(5)))
 struct PlainUseTests {
-    @Test("A fenced body changes a local variable, each time that it runs")
+    @Test("The body of `withFence` can change a local variable each time it runs")
     func fence() async throws {
         try await LockTestBed.with { bed in
             var tokens: [Int64] = []
@@ -18,7 +18,7 @@ struct PlainUseTests {
         }
     }
 
-    @Test("The localized description of an error is its sentence")
+    @Test("An error's `localizedDescription` equals its description")
     func localized() {
         let errors: [any Error] = [
             LockError(.closed, "Gone."), StaleFence(token: 1), QueueError(.misconfigured, "Wrong."),

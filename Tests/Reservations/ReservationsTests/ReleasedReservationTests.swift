@@ -4,22 +4,22 @@ import Testing
 
 @testable import Reservations
 
-@Suite("What was released of reservations", .timeLimit(.minutes(5)))
+@Suite("The released interface of reservations", .timeLimit(.minutes(5)))
 struct ReleasedReservationTests {
-    @Test("Their metrics are still registered")
+    @Test("All released reservation metrics are still registered")
     func metrics() async throws {
         let made = TestMetrics()
         try await withMetricsFactory(made) {
             try await withQueueRig { rig, _ in
                 try await rig.store.stock(.counted("shirt"), 1)
-                // Not in a line, which counts no attempts.
+                // Reserve without the line, because a line does not count attempts.
                 _ = try await ReservationService(store: rig.store).reserve([Line(.counted("shirt"))], for: "ann")
             }
-            // Made only when a lock cannot be had.
+            // This counter is normally created only when a lock is unavailable.
             _ = ReservationMetrics().fallbacks(of: "locked")
         }
         func lines(_ kind: String, _ name: String, _ dimensions: [(String, String)]) -> [String] {
-            // Those of the locks have lines of their own.
+            // The locks' metrics are listed separately.
             guard name.hasPrefix("reservations_") else { return [] }
             return Released.metric("reservations", kind, name, labels: dimensions.map(\.0))
         }

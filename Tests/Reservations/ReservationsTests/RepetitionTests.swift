@@ -8,7 +8,7 @@ import Testing
 struct RepetitionTests {
     private let cart = [Line(.counted("shirt"))]
 
-    @Test("A repetition through a wrapped store gets its hold while Redis is down", arguments: [false, true])
+    @Test("A repeated request through a wrapped store returns its hold while Redis is down", arguments: [false, true])
     func outage(wrapsStrategy: Bool) async throws {
         try await LockTestBed.with { bed in
             let store = ScriptedStore { _, _, _ in nil }
@@ -27,7 +27,7 @@ struct RepetitionTests {
         }
     }
 
-    @Test("A repetition gets its hold although the other calls of its batch find the row locked")
+    @Test("A repeated request returns its hold although the other calls of its batch find the row locked")
     func lockedRow() async throws {
         let store = ScriptedStore { number, claim, _ in
             number > 1 && claim.cart.lines == cart ? .failure(StoreError(.busy, "Injected.")) : nil
@@ -38,7 +38,7 @@ struct RepetitionTests {
         #expect(try await service.reserve(cart, for: "ann", key: "click") == hold)
     }
 
-    @Test("A repetition gets its hold although the waiting line is not running")
+    @Test("A repeated request returns its hold although the waiting line is not running")
     func closedLine() async throws {
         try await LockTestBed.with { bed in
             let store = InMemoryReservationStore()
@@ -51,7 +51,7 @@ struct RepetitionTests {
         }
     }
 
-    @Test("Under `locked`, a repetition does not wait for the locks of a frozen process")
+    @Test("Under `locked`, a repeated request does not wait for the locks of a frozen process")
     func repetitions() async throws {
         await #expect(throws: Never.self) {
             try await withRig(MemoryHarness(), .locked, TroubleChecks.repetitionsTakeNoLock)

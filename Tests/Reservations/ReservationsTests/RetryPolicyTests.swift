@@ -2,7 +2,7 @@ import Testing
 
 @testable import Reservations
 
-@Suite("What follows a try of a request")
+@Suite("The retry policy")
 struct RetryPolicyTests {
     struct Case: CustomTestStringConvertible {
         typealias Step = (second: Int, event: RetryPolicy.Event, action: RetryPolicy.Action)
@@ -77,7 +77,7 @@ struct RetryPolicyTests {
         #expect(actions == test.steps.map(\.action))
     }
 
-    @Test("Each try goes in the group that follows from the try before it")
+    @Test("The result of each try determines the group of the next try")
     func groups() {
         var policy = RetryPolicy(RetryPolicy.Limits(maximumTries: 3, maximumRounds: 3), canExpireHolds: true)
         let groups = [Self.overdue, Self.skipped, Self.skipped, Self.busy].map { event in

@@ -3,7 +3,7 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("Which seats are the best")
+@Suite("Choosing the best seats")
 struct SeatChoiceTests {
     private func service(_ levels: [StockLevel]) async throws -> ReservationService {
         var configuration = ReservationService.Configuration()
@@ -13,9 +13,9 @@ struct SeatChoiceTests {
         return service
     }
 
-    /// A row is drawn with `o` for a free seat, `x` for one that is not, and a space for an aisle. All ranks are equal.
+    /// In a row, `o` is a free seat, `x` an unavailable one, and a space is an aisle. All ranks are equal.
     @Test(
-        "No block spans an aisle, equal blocks leave no single seat, and a party is split as little as possible",
+        "No block spans an aisle, ties avoid leaving a single seat, and a party is split as little as possible",
         arguments: [
             (["oo oooo"], 4, false, ["0-3", "0-4", "0-5", "0-6"]),
             (["oooxx", "ooxxx"], 2, false, ["1-0", "1-1"]),
@@ -61,12 +61,12 @@ struct SeatChoiceTests {
     }
 
     @Test(
-        "With random ranks, each party gets a block with the least sum that any free block has",
+        "With random ranks, each party gets a free block with the lowest sum of ranks",
         arguments: UInt64(1)...8)
     func ranked(seed: UInt64) async throws {
         var dice = SeededGenerator(seed: seed)
         var free: [Int: Int] = [:]
-        // A row for each hundred, with gaps.
+        // The hundreds give the row. Some seats are left out.
         for place in (0..<6).flatMap({ $0 * 100..<$0 * 100 + 14 }) where Int.random(in: 0..<8, using: &dice) > 0 {
             free[place] = .random(in: 0..<20, using: &dice)
         }
@@ -86,7 +86,7 @@ struct SeatChoiceTests {
     }
 
     @Test(
-        "Labels give a layout where they leave no doubt",
+        "A layout is derived from seat labels only where they are unambiguous",
         arguments: [
             (["AA1", "B10", "B9"], ["/B: B9 B10", "/AA: AA1"]),
             (
@@ -103,7 +103,7 @@ struct SeatChoiceTests {
         #expect(layout.unplaced.count + layout.rows.flatMap(\.seats).count == labels.count)
     }
 
-    @Test("A hall without a layout gives seats only to those who may sit apart")
+    @Test("A hall without a layout offers best seats only if the party may sit apart")
     func withoutLayout() async throws {
         let service = try await service((1...3).map { StockLevel(.seat("hall", "\($0)"), capacity: 1) })
         let error = await #expect(throws: ReservationError.self) {

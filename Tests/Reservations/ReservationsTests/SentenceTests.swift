@@ -2,7 +2,7 @@ import Foundation
 import Reservations
 import Testing
 
-@Suite("Sentences")
+@Suite("Error sentences for buyers")
 struct SentenceTests {
     typealias Shortfall = ReservationError.Shortfall
 
@@ -77,13 +77,13 @@ struct SentenceTests {
         (ReservationError(.itemClosed("shirt"), ""), "\"shirt\" is no longer on sale.", "'shirt' 상품은 판매가 종료되었습니다."),
     ]
 
-    @Test("The numbers stand in the sentence, in both languages", arguments: errors)
+    @Test("An error's sentence includes its numbers, in both English and Korean", arguments: errors)
     func numbers(error: ReservationError, english: String, korean: String) {
         #expect(error.sentence(in: .english) == english)
         #expect(error.sentence(in: .korean) == korean)
     }
 
-    @Test("Items are called by their titles where they have one, and errors without an item stay as they are")
+    @Test("Sentences use an item's title if it has one, and errors without an item are unchanged")
     func titles() {
         let titles = ["shirt": "Shirt, blue", "room": "Sea view"]
         for (error, english, korean) in Self.errors {
@@ -123,12 +123,12 @@ struct SentenceTests {
         ]
     }()
 
-    @Test("Every code has a sentence of its own in each language, and a name of its own")
+    @Test("Every error code has a unique name, and a sentence in each language")
     func everyCode() {
         #expect(Set(Self.codes.map(\.name)).count == Self.codes.count)
         for language in ReservationError.Language.allCases {
             let sentences = Self.codes.map { ReservationError($0, "").sentence(in: language) }
-            // Two that are nobody's business but the operator's sound alike.
+            // Two codes that concern only the operator share a sentence.
             #expect(Set(sentences).count == Self.codes.count - 1)
             for sentence in sentences { #expect(sentence.hasSuffix("."), "\(sentence)") }
         }
@@ -139,7 +139,7 @@ struct SentenceTests {
     }
 
     @Test(
-        "A buyer is told in Korean, too, what is wrong with his request",
+        "An invalid cart is explained in Korean as well as in English",
         arguments: [
             ([], "예약할 상품을 하나 이상 선택해 주세요."),
             (
@@ -162,7 +162,7 @@ struct SentenceTests {
         #expect(error?.sentence(in: .english).hasSuffix(".") == true)
     }
 
-    @Test("Holders, keys and times, too")
+    @Test("An invalid holder, key or TTL is explained in Korean")
     func otherKoreanFlaws() async throws {
         let service = try ReservationService(store: InMemoryReservationStore())
         let line = [Line(.counted("shirt"))]
@@ -178,7 +178,7 @@ struct SentenceTests {
         #expect(ttl?.sentence(in: .korean) == "예약 시간은 10초부터 1시간까지 가능합니다.")
     }
 
-    @Test("A flaw is written as pointer and detail")
+    @Test("A flaw is encoded as its pointer and its detail")
     func flawAsJSON() throws {
         let flaw = ReservationError.Flaw(pointer: "/lines", detail: "None.", korean: "없음.")
         let data = try JSONEncoder().encode(flaw)
@@ -188,7 +188,7 @@ struct SentenceTests {
     }
 
     @Test(
-        "Languages by their tag",
+        "Korean language tags select Korean, and all other tags select English",
         arguments: [
             ("ko", ReservationError.Language.korean), ("ko-KR", .korean), ("KO_kr", .korean), ("ko-Kore-KR", .korean),
             ("en-GB", .english), ("fr", .english), ("kok", .english), ("", .english), ("*", .english),
@@ -199,7 +199,7 @@ struct SentenceTests {
         #expect(error.sentence(in: tag) == error.sentence(in: language))
     }
 
-    @Test("When to try again is spread over a quarter, and never too early")
+    @Test("Jitter lengthens the retry delay by up to a quarter, and never shortens it")
     func jitter() {
         var generator = SystemRandomNumberGenerator()
         let waits = (0..<1_000).map { _ in RetryAdvice.jittered(.seconds(100), using: &generator) }
@@ -208,7 +208,7 @@ struct SentenceTests {
     }
 
     @Test(
-        "Waiting is advised only when others may give back enough",
+        "`out-of-stock` is retryable only if other buyers' holds could free enough units",
         arguments: [
             (0, 0, false), (0, 3, true), (1, 2, true), (0, 2, false), (2, 0, false),
         ])

@@ -54,7 +54,7 @@ struct ServiceTests {
         #expect(try await service.availability(of: "shirt").first?.sold == 0)
     }
 
-    @Test("Hold, pay, confirm, return")
+    @Test("A hold can be created, extended, confirmed and returned")
     func life() async throws {
         let service = try await service()
         let held = try await service.reserve([Line(shirt, quantity: 2)], for: "ann", ttl: .seconds(60), key: "click")
@@ -73,7 +73,7 @@ struct ServiceTests {
         #expect(try await service.audit().isClean)
     }
 
-    @Test("What cannot be is told by its code")
+    @Test("A call with the wrong state, holder or bucket fails with the matching error code")
     func conflicts() async throws {
         let service = try await service()
         let held = try await service.reserve([Line(shirt)], for: "ann")
@@ -106,7 +106,8 @@ struct ServiceTests {
     }
 
     @Test(
-        "Capacity cannot fall below what is taken, nor a seat be two", arguments: [-6, -5, 1_000_000_000, .min, .max])
+        "A restock cannot take the capacity below the committed units or above the maximum, which is one for a seat",
+        arguments: [-6, -5, 1_000_000_000, .min, .max])
     func restocking(delta: Int) async throws {
         let service = try await service()
         _ = try await service.reserve([Line(shirt)], for: "ann")
@@ -122,7 +123,7 @@ struct ServiceTests {
             } == "invalid-request")
     }
 
-    @Test("Restocking is not done twice when its answer is lost")
+    @Test("A restock whose response is lost is not applied twice")
     func restockAnswerLost() async throws {
         let memory = InMemoryReservationStore()
         let asked = Tally()
@@ -131,7 +132,7 @@ struct ServiceTests {
     }
 
     @Test(
-        "A try that is known to have failed does not hide one that is not",
+        "An unknown outcome stays unknown when later tries definitely fail",
         arguments: [
             FlakyStore.Break.busy, .unavailable,
         ])
@@ -154,7 +155,7 @@ struct ServiceTests {
         #expect(try await setUp.status(held.id, for: "ann").state == .confirmed)
     }
 
-    @Test("A cancelled request says so, and has done nothing")
+    @Test("A cancelled request fails as cancelled, and has no effect")
     func cancelled() async throws {
         let memory = InMemoryReservationStore()
         let service = try await service(memory)
@@ -169,7 +170,7 @@ struct ServiceTests {
     }
 
     @Test(
-        "Errors of the store are told by code",
+        "Each store error maps to the matching reservation error code",
         arguments: [
             (StoreError.Code.busy, "busy", true), (.unavailable, "unavailable", true),
             (.refusedByConstraint, "failed", false),
@@ -188,7 +189,7 @@ struct ServiceTests {
         #expect(error?.message == "A sentence.")
     }
 
-    @Test("Each item has its strategy; a cart goes by its first bucket")
+    @Test("Each item can have its own strategy, and a cart uses that of its first bucket")
     func strategyByItem() async throws {
         let seen = Mutex<[String]>([])
         let store = ScriptedStore { _, _, rule in
@@ -203,7 +204,7 @@ struct ServiceTests {
         #expect(seen.withLock { $0 } == ["pessimistic", "optimistic", "atomic"])
     }
 
-    @Test("run() ends holds whose time is up, forgets old keys, and outlives a store that is away")
+    @Test("`run()` sweeps expired holds, and keeps running after a store failure")
     func running() async throws {
         let clock = Mutex(Date())
         let memory = InMemoryReservationStore(now: { clock.withLock { $0 } })
@@ -214,7 +215,7 @@ struct ServiceTests {
             method == .expire && asked.add() == 1 ? StoreError(.unavailable, "Away.") : nil
         }
         faults.after = { method in
-            // The round after the one that failed.
+            // Wait for the round after the one that failed.
             if method == .expire, asked.value > 2 { swept.open() }
             if method == .forget { forgotten.open() }
             return nil
@@ -246,7 +247,7 @@ extension ServiceTests {
         #expect(try await service.restock(shirt, by: -1, actor: "stock").capacity == 0)
     }
 
-    @Test("A sweep goes on until nothing is due")
+    @Test("A sweep continues until no expired hold is left")
     func sweeping() async throws {
         let clock = Mutex(Date())
         let memory = InMemoryReservationStore(now: { clock.withLock { $0 } })
@@ -258,7 +259,7 @@ extension ServiceTests {
         #expect(try await service.audit().isClean)
     }
 
-    @Test("An old answer is forgotten by run() in its first round, a young one is not")
+    @Test("The first round of `run()` deletes old idempotency keys, and keeps recent ones")
     func forgetting() async throws {
         let clock = Mutex(Date())
         let memory = InMemoryReservationStore(now: { clock.withLock { $0 } })
@@ -281,7 +282,7 @@ extension ServiceTests {
         #expect(try await service.reserve([Line(shirt)], for: "ann", key: "old").id != first.id)
     }
 
-    @Test("A key remembers the request, not what the words of it would look like")
+    @Test("Reusing a key for another bucket or TTL is refused, even if both buckets are described by the same words")
     func keys() async throws {
         let service = try await service()
         for bucket in [Bucket.seat("hall", "A1"), .counted("hall seat A1")] {
@@ -299,7 +300,7 @@ extension ServiceTests {
         #expect(try await service.reserve([Line(.seat("hall", "A1"))], for: "ann", key: "click") == first)
     }
 
-    @Test("The end of the service group ends run()")
+    @Test("A graceful shutdown of the service group ends `run()`")
     func gracefulShutdown() async throws {
         let memory = InMemoryReservationStore()
         let swept = Gate()
@@ -317,7 +318,7 @@ extension ServiceTests {
         await #expect(throws: Never.self) { try await running.value }
     }
 
-    @Test("The error carries how often it was tried")
+    @Test("An error reports the number of attempts")
     func attempts() async throws {
         let store = ScriptedStore { _, _, _ in .success(.versionConflict) }
         let service = try await service(store) { $0.strategy = .optimistic(attempts: 4) }

@@ -36,7 +36,7 @@ struct SlowWriteTests {
         #expect(pacer.nextStart == nil && pacer.slowWriteTime == nil && !pacer.isInGap(at: at(1_100)))
     }
 
-    @Test("Beside a process whose writes are slow, neither its buyers nor those of another process are refused")
+    @Test("A process with slow writes causes no refusals, either for its own buyers or for those of another process")
     func slowProcessInRealTime() async throws {
         try await RedisTestServer.with { server in
             let store = InMemoryReservationStore()

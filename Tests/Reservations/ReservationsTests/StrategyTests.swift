@@ -5,7 +5,7 @@ import Reservations
 import Synchronization
 import Testing
 
-/// A store whose claims answer what a test says, by number of the claim.
+/// A store whose claims return what the test specifies for each claim's number.
 struct ScriptedStore: StoreWrapper {
     let memory = InMemoryReservationStore()
     /// `nil` lets the claim through.
@@ -33,7 +33,9 @@ extension ReservationStore {
 
 @Suite("Strategies", .timeLimit(.minutes(5)))
 struct StrategyTests {
-    @Test("Optimistic claims are tried again when others are faster, so often and no more", arguments: [1, 3, 8])
+    @Test(
+        "An optimistic claim that keeps conflicting is tried exactly the configured number of times",
+        arguments: [1, 3, 8])
     func optimisticIsBounded(attempts: Int) async throws {
         let store = ScriptedStore { _, _, _ in .success(.versionConflict) }
         try await store.stockShirts()
@@ -45,7 +47,7 @@ struct StrategyTests {
         #expect(error.effect == .none)
     }
 
-    @Test("An optimistic claim succeeds with the versions that it reads anew")
+    @Test("After a conflict, an optimistic claim reads the versions again and succeeds")
     func optimisticReadsAgain() async throws {
         let memory = ScriptedStore { number, _, rule in number < 3 ? .success(.versionConflict) : nil }
         try await memory.stockShirts()
@@ -54,14 +56,16 @@ struct StrategyTests {
         #expect(try result.outcome.get().reservation?.state == .held)
     }
 
-    @Test("The attempts of optimistic claims stay within bounds", arguments: [(-5, 1), (0, 1), (3, 3)])
+    @Test(
+        "An optimistic claim makes at least one attempt, even if fewer are configured",
+        arguments: [(-5, 1), (0, 1), (3, 3)])
     func optimisticBounds(asked: Int, kept: Int) async throws {
         let store = ScriptedStore { _, _, _ in .success(.versionConflict) }
         let result = await Strategy.optimistic(attempts: asked).implementation.claim(shirtClaim(), in: store)
         #expect(result.attempts == kept)
     }
 
-    @Test("A failure that is no conflict is not tried again")
+    @Test("A failure other than a conflict is not retried")
     func otherFailures() async throws {
         let store = ScriptedStore { _, _, _ in .failure(StoreError(.failed, "No.")) }
         for strategy in [Strategy.atomic, .optimistic(), .pessimistic()] {
@@ -71,7 +75,7 @@ struct StrategyTests {
     }
 
     @Test(
-        "A database that gives up is asked three times, and not after an unknown effect",
+        "A claim is tried three times on a busy database, but is not retried after an unknown effect",
         arguments: [
             (StoreError.Effect.none, 3), (.unknown, 1),
         ])
@@ -84,7 +88,7 @@ struct StrategyTests {
         }
     }
 
-    @Test("Every strategy names its rule", arguments: TestedStrategy.allCases)
+    @Test("Each strategy passes its own rule to the store", arguments: TestedStrategy.allCases)
     func rules(strategy: TestedStrategy) async throws {
         let seen = Mutex<[String]>([])
         let store = ScriptedStore { _, _, rule in
@@ -101,7 +105,7 @@ struct StrategyTests {
         #expect(seen.withLock { $0 } == [strategy == .locked ? "fenced" : strategy.rawValue])
     }
 
-    @Test("A cancelled task does not wait to try again", arguments: TestedStrategy.allCases)
+    @Test("A cancelled task does not retry", arguments: TestedStrategy.allCases)
     func cancelled(strategy: TestedStrategy) async throws {
         try await withRig(MemoryHarness(), strategy) { rig in
             let store = ScriptedStore { _, _, _ in .failure(StoreError(.busy, "A deadlock.")) }

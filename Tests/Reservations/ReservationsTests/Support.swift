@@ -6,7 +6,7 @@ import Reservations
 @_exported import SuiteSupport
 import Synchronization
 
-/// The in-memory store, or one that stands before it.
+/// The in-memory store, optionally behind a wrapper.
 struct MemoryHarness: StoreHarness {
     let memory = InMemoryReservationStore()
     let store: any ReservationStore
@@ -44,12 +44,12 @@ struct MemoryHarness: StoreHarness {
     }
 }
 
-/// A rig on the store with a strategy that comes with the module.
+/// The built-in strategies that the conformance tests run with.
 enum TestedStrategy: String, CaseIterable, Sendable {
     case atomic, optimistic, pessimistic, locked
 }
 
-/// Makes a rig, with a lock client whose clock stands still, and throws it away afterwards.
+/// Runs `body` with a temporary rig, whose lock client has a clock that does not advance.
 func withRig(
     _ harness: MemoryHarness = MemoryHarness(), _ make: (LockTestBed) -> Strategy,
     _ body: (Rig) async throws -> Void
@@ -75,7 +75,7 @@ func withRig(
         { bed in
             switch strategy {
             case .atomic: .atomic
-            // Carts of many buyers at once: more conflicts than the default allows for.
+            // Many concurrent carts cause more conflicts than the default number of attempts allows for.
             case .optimistic: .optimistic(attempts: 100)
             case .pessimistic: .pessimistic()
             case .locked: .locked(bed.locks)

@@ -12,7 +12,7 @@ struct TracingTests {
     private let store = InMemoryReservationStore()
     private let shirt = Bucket.counted("shirt")
 
-    @Test("Each call has one span beneath the caller's, with its outcome and without holder or key")
+    @Test("Each call has one child span of the caller's span, with its outcome and without the holder or key")
     func outcomes() async throws {
         try await withTracer(tracer) {
             let service = try ReservationService(store: store)
@@ -100,7 +100,7 @@ struct TracingTests {
         #expect(tracer.finishedSpans.map(\.operationName) == ["reservations reserve"])
     }
 
-    /// In a process of its own: a batch runs in a detached task, which sees only the tracer of the whole process.
+    /// Runs in its own process, because a batch runs in a detached task, which sees only the process-wide tracer.
     @Test("The calls of a batch report its size, and share the lock's span through a link")
     func batch() async {
         await #expect(processExitsWith: .success) { try await TracingTests.expectBatchSpans() }
@@ -128,7 +128,7 @@ struct TracingTests {
 }
 
 extension FinishedInMemorySpan {
-    /// The name, and then outcome, strategy and batch size as far as the span has them.
+    /// The span's name, followed by its outcome, strategy and batch size, if it has them.
     fileprivate var summary: String {
         let values: [String] = ["outcome", "strategy", "batch_size"].compactMap {
             switch attributes.get("reservations.\($0)") {

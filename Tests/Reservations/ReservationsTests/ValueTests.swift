@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Values")
 struct ValueTests {
-    @Test("Ids are UUIDs of version 7 whose order is that of time")
+    @Test("Reservation ids are version 7 UUIDs that sort by time")
     func identifiers() throws {
         var generator = SeededGenerator(seed: 7)
         let start = Date(timeIntervalSince1970: 1_800_000_000.25)
@@ -31,7 +31,7 @@ struct ValueTests {
         #expect(ReservationID("not-a-uuid") == nil)
     }
 
-    @Test("Ten thousand new ids are different, and near the present")
+    @Test("Ten thousand new ids are unique, and their timestamps never decrease")
     func uniqueness() {
         let ids = (0..<10_000).map { _ in ReservationID.make() }
         #expect(Set(ids).count == ids.count)
@@ -39,7 +39,7 @@ struct ValueTests {
         #expect(prefixes == prefixes.sorted())
     }
 
-    @Test("The replacement of a reservation is always the same, and another one's is another")
+    @Test("An id's replacement is deterministic and unique, and replacing it again gives the original id")
     func replacements() {
         let ids = (0..<1_000).map { _ in ReservationID.make() }
         #expect(ids.map(\.replacement) == ids.map(\.replacement))
@@ -47,11 +47,11 @@ struct ValueTests {
         #expect(ids.map(\.replacement.replacement) == ids)
         for id in ids {
             #expect(Array(id.replacement.description)[14] == "7")
-            #expect(id.replacement.description.prefix(13) == id.description.prefix(13), "its time is kept")
+            #expect(id.replacement.description.prefix(13) == id.description.prefix(13), "the timestamp is kept")
         }
     }
 
-    @Test("An id that the library has not made is its replacement's replacement, too")
+    @Test("Replacing an id twice gives the original, even for a UUID that the library did not create")
     func foreignReplacements() {
         let ids = (0..<100).map { _ in ReservationID(UUID()) }
         #expect(Set(ids + ids.map(\.replacement)).count == 2 * ids.count)
@@ -59,7 +59,7 @@ struct ValueTests {
     }
 
     @Test(
-        "Dates of the Gregorian calendar",
+        "Only valid Gregorian dates in the form YYYY-MM-DD are accepted",
         arguments: [
             ("2026-12-24", true), ("2028-02-29", true), ("2026-02-29", false), ("2000-02-29", true),
             ("1900-02-29", false),
@@ -77,7 +77,7 @@ struct ValueTests {
     }
 
     @Test(
-        "The day after",
+        "`next` gives the following day, across the ends of months and years",
         arguments: [
             ("2026-12-24", "2026-12-25"), ("2026-12-31", "2027-01-01"), ("2028-02-28", "2028-02-29"),
             ("2028-02-29", "2028-03-01"), ("2026-02-28", "2026-03-01"), ("2026-04-30", "2026-05-01"),
@@ -86,7 +86,7 @@ struct ValueTests {
         #expect(CalendarDate(day)?.next.text == next)
     }
 
-    @Test("The days of 400 years are 146,097")
+    @Test("400 calendar years have 146,097 days")
     func fourCenturies() {
         var date = CalendarDate("2000-01-01")
         var days = 0
@@ -98,7 +98,7 @@ struct ValueTests {
         #expect(date?.text == "2400-01-01")
     }
 
-    @Test("A stay is a line for each night")
+    @Test("A stay has one line for each night")
     func stays() {
         let lines = Line.stay("room", arrival: "2026-12-30", nights: 3, rooms: 2)
         #expect(lines.map(\.bucket.night) == ["2026-12-30", "2026-12-31", "2027-01-01"])
@@ -106,7 +106,7 @@ struct ValueTests {
     }
 
     @Test(
-        "A stay that makes no sense is refused, and does not vanish from the cart",
+        "An invalid stay is refused instead of being dropped from the cart",
         arguments: [("tomorrow", 3), ("2026-2-3", 2), ("2026-12-30", 0), ("2026-12-30", -1), ("2026-12-30", .min)])
     func senselessStays(arrival: String, nights: Int) throws {
         let cart = Line.stay("room", arrival: arrival, nights: nights) + [Line(.counted("breakfast"))]
@@ -124,7 +124,7 @@ struct ValueTests {
     }
 
     @Test(
-        "Names that no bucket may have",
+        "A bucket name that is empty or too long, or has a brace or a control character, is refused",
         arguments: [
             Bucket.counted(""), .counted("a\u{0}b"), .counted("a\nb"), .counted("a{b"), .counted("b}"),
             .counted("\u{7F}"),
@@ -136,7 +136,7 @@ struct ValueTests {
         #expect(throws: ReservationError.self) { try Cart(merging: [Line(bucket)], limits: ReservationLimits()) }
     }
 
-    @Test("The same bucket's lines are added up, and buckets sorted")
+    @Test("A cart merges the lines of the same bucket, and sorts its buckets")
     func carts() throws {
         let lines = [Line(.counted("b")), Line(.seat("a", "1")), Line(.counted("b"), quantity: 3), Line(.counted("a"))]
         let cart = try Cart(merging: lines, limits: ReservationLimits())
@@ -144,7 +144,7 @@ struct ValueTests {
         #expect(cart.buckets == cart.lines.map(\.bucket))
     }
 
-    @Test("Times are exact in a fingerprint, however near they are")
+    @Test("A fingerprint distinguishes durations down to the attosecond")
     func fingerprintsOfTimes() {
         let attosecond = Duration(secondsComponent: 0, attosecondsComponent: 1)
         let times: [Duration?] = [
@@ -155,7 +155,7 @@ struct ValueTests {
         #expect(Fingerprint.text(of: .milliseconds(60_500)) == "60 s, 500000000000000000 as")
     }
 
-    @Test("Numbers from outside stop nothing")
+    @Test("Extreme numbers in public values cause no crash")
     func extremes() throws {
         let bucket = Bucket.counted("a")
         let state = BucketState(bucket: bucket, capacity: .min, held: .max, sold: 1, version: 0, fence: 0)
@@ -172,7 +172,7 @@ struct ValueTests {
         #expect(Strategy.pessimistic(lockTimeout: .seconds(Int64.max)).name == "pessimistic")
     }
 
-    @Test("Fingerprints tell requests apart, also where their fields join to the same text")
+    @Test("Fingerprints distinguish requests, even if their fields concatenate to the same text")
     func fingerprints() {
         let all = [
             Fingerprint.of("reserve", []), Fingerprint.of("reserve", [""]), Fingerprint.of("reserve", ["a", "b"]),
@@ -182,7 +182,8 @@ struct ValueTests {
         ]
         #expect(Set(all).count == all.count)
         #expect(all.allSatisfy { $0.count == 32 })
-        // Computed by another implementation of FNV-1a (128 bits): versions and machines agree.
+        // Another implementation of 128-bit FNV-1a computed this value. It must be the same on all versions and
+        // machines.
         #expect(Fingerprint.of("reserve", ["ab"]) == "a4af82a09f349c745d85f4481e10ee83")
     }
 }

@@ -1,7 +1,7 @@
 import Foundation
 import Reservations
 
-/// A call of the public API, as a fixture keeps it. Add cases; to change one makes committed fixtures unreadable.
+/// A call of the public API, as a fixture stores it. Only add cases: changing one makes committed fixtures unreadable.
 enum Call: Codable {
     case restock(bucket: Bucket, by: Int, actor: String, key: String)
     case reserve(lines: [Line], holder: String, milliseconds: Int?, key: String)
@@ -23,7 +23,7 @@ enum Call: Codable {
     case exchange(id: ReservationID, lines: [Line], holder: String, key: String)
     case seating(item: String)
 
-    /// Field by field and not by `Codable` or reflection, so that types may gain fields.
+    /// Formats the result field by field, without `Codable` or reflection, so that types may gain fields.
     func answer(in shop: Shop) async throws -> [String] {
         do {
             return try await ask(shop, shop.service)

@@ -6,25 +6,25 @@ import ReservationsSQLite
 import Synchronization
 import TestSupport
 
-/// A database of one test, seen past its store. Its clock stands still, so no fixture expires.
+/// Direct access to one test's database, bypassing the store. Its clock is frozen, so that no fixture expires.
 protocol Database: Sendable {
-    /// In which the store keeps its version.
+    /// The table in which the store keeps its schema version.
     var versionTable: String { get }
     func open() async throws -> any QueueingReservationStore
-    /// In seconds after ``beginning``.
+    /// Sets the clock, in seconds after ``beginning``.
     func setClock(to seconds: Int) async throws
     /// The first column of each row.
     func select(_ sql: String) async throws -> [String]
-    /// For each table, a query that gives its rows as text, with the columns that it has now.
+    /// For each table, a query that returns its rows as text, using the table's current columns.
     func rowQueries() async throws -> [String]
     /// Tables, indexes, triggers and functions, line by line.
     func schema() async throws -> [String]
-    /// While no store is open.
+    /// Call this only while no store is open.
     func save(to fixture: String) async throws
     func restore(from fixture: String) async throws
 }
 
-/// In the past: if a store reads another clock than the one that is set, tests fail at once and not in some years.
+/// This is in the past, so that a store that reads the wrong clock fails the tests now instead of in some years.
 private let beginning = 1_780_000_000.125
 
 enum StoreKind: String, CaseIterable {
@@ -120,7 +120,8 @@ struct PostgreSQLDatabase: Database {
         let cluster = try await PostgreSQLTestCluster.shared.value
         (self.folder, programs, url) = (folder, cluster.programs, cluster.url(user: "postgres", database: name))
         try await run("createdb", "--maintenance-db=\(cluster.url)", name)
-        // The store has no hook for its clock. Each database has its own catalog, which is not dumped.
+        // The store has no hook for its clock, so replace the time functions. Each database has its own catalog, which
+        // is not dumped.
         _ = try await select("CREATE TABLE public.clock AS SELECT to_timestamp(\(beginning)) AS moment")
         for function in ["now", "clock_timestamp", "statement_timestamp"] {
             _ = try await select("ALTER FUNCTION pg_catalog.\(function)() RENAME TO true_\(function)")
@@ -158,7 +159,7 @@ struct PostgreSQLDatabase: Database {
             """)
     }
 
-    /// Without parentheses: a condition that was dumped and restored may have fewer of them.
+    /// Omits parentheses, because a condition that was dumped and restored may have fewer of them.
     func schema() async throws -> [String] {
         try await dump("--section=pre-data", "--section=post-data").map { $0.filter { $0 != "(" && $0 != ")" } }
     }
@@ -168,12 +169,12 @@ struct PostgreSQLDatabase: Database {
     }
 
     func restore(from fixture: String) async throws {
-        // By a copy, since the checkout's path may have blanks.
+        // Use a copy, because the checkout's path may contain spaces.
         try writeText(try readText("\(fixture)/database.sql"), to: "\(folder)/restore.sql")
         try await run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", "--file=\(folder)/restore.sql", url)
     }
 
-    /// Without the lines that depend on the version of `pg_dump`, which an older `psql` or server would refuse.
+    /// Omits the lines that depend on the version of `pg_dump`, which an older `psql` or server would refuse.
     private func dump(_ options: String...) async throws -> [String] {
         let file = "\(folder)/dump.sql"
         try await run("pg_dump", options + ["--schema=reservations", "--no-owner", "--no-acl", "--file=\(file)", url])

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// A folder with a database, what Redis held beside it, and what the code that wrote both answered.
+/// A folder with a database, the matching Redis data, and the answers of the version that wrote both.
 struct Fixture: CustomStringConvertible {
     struct Answer: Codable {
         let call: Call
@@ -32,7 +32,7 @@ struct Fixture: CustomStringConvertible {
 
     func save(_ answers: [Answer]) throws { try save(answers, as: "answers") }
 
-    /// As the commands that make its keys again, without their expiry: any version of Redis takes those.
+    /// Saves the commands that recreate the keys, without their expiry, because every version of Redis accepts those.
     func save(_ redis: RedisTestServer) throws {
         func list(_ command: String...) throws -> [TestReply] {
             guard case .array(let elements) = try redis.send(command) else { throw TestSupportError("\(command)") }

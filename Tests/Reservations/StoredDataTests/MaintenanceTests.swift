@@ -2,7 +2,7 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("Restores and erasures, seen in the database", .serialized, .timeLimit(.minutes(5)))
+@Suite("Restoring a database and erasing holders", .serialized, .timeLimit(.minutes(5)))
 struct MaintenanceTests {
     private let shirt = [Line(.counted("shirt"))]
 
@@ -22,7 +22,7 @@ struct MaintenanceTests {
     }
 
     @Test(
-        "after a restore, a bookmark from before the backup goes on, and a later one is refused for good",
+        "After a restore, a bookmark from before the backup still works, and a later one is refused permanently",
         arguments: StoreKind.allCases)
     func restore(_ kind: StoreKind) async throws {
         try await withTemporaryDirectory { backup in
@@ -46,7 +46,7 @@ struct MaintenanceTests {
                 try await database.setClock(to: 1)
                 try await withService(on: database) { service in
                     await expectRefused(lost, by: service)
-                    // The same entry gets the same number again.
+                    // The repeated entry gets the same sequence number as before.
                     _ = try await service.confirm(hold.id, for: "ann", key: "paid")
                     for holder in ["bob", "cid"] { _ = try await service.reserve(shirt, for: holder, key: "k") }
                     await expectRefused(lost, by: service)
@@ -64,7 +64,7 @@ struct MaintenanceTests {
     }
 
     @Test(
-        "an erased holder is in no row of what an earlier version stored, and the schema is as it was",
+        "Erasing a holder removes it from all rows that an earlier version stored, and leaves the schema unchanged",
         arguments: Fixture.committed)
     func erasure(_ fixture: Fixture) async throws {
         try await fixture.kind.withDatabase { database in

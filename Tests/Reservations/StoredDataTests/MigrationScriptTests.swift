@@ -26,7 +26,7 @@ struct MigrationScriptTests {
         return refusal
     }
 
-    @Test("It makes the same schema as migrate(), and can run twice", arguments: origins)
+    @Test("The migration script creates the same schema as `migrate()`, and can run twice", arguments: origins)
     func sameSchema(_ fixture: Fixture?) async throws {
         let expected = try await withDatabase(fixture) { database in
             try await database.migrate()
@@ -44,7 +44,7 @@ struct MigrationScriptTests {
     }
 
     @Test(
-        "After a superuser's migration, the tables' owner has the functions, and nobody may call them",
+        "After a superuser's migration, the tables' owner owns the SQL functions, and other roles may not call them",
         arguments: origins.prefix(4), [true, false])
     func rights(_ fixture: Fixture?, byScript: Bool) async throws {
         try await withDatabase(fixture) { database in
@@ -74,7 +74,7 @@ struct MigrationScriptTests {
         }
     }
 
-    @Test("It keeps the caller's settings, and takes any name of a schema")
+    @Test("The migration script preserves the caller's settings, and accepts any schema name")
     func surroundings() async throws {
         try await withDatabase(nil) { database in
             let name = #"it's "a" $text$ $migration$ $step$ \ % $text"#
@@ -96,7 +96,7 @@ struct MigrationScriptTests {
     }
 
     @Test(
-        "Tables that no migration has made, and versions that do not fit, are refused with their cause",
+        "Tables that no migration created, and incompatible versions, are refused with the reason",
         arguments: [
             ("DELETE FROM schema_version; INSERT INTO queue_intake VALUES (0)", "dump without data"),
             ("DELETE FROM schema_version; DROP INDEX seat_taken_once", "complete schema"),
@@ -124,7 +124,7 @@ struct MigrationScriptTests {
     }
 
     @Test(
-        "It adopts a schema without rows, which migrate() refuses",
+        "The migration script adopts a schema without rows, which `migrate()` refuses",
         arguments: origins.filter { $0?.description != "postgresql-6" })
     func adoption(_ fixture: Fixture?) async throws {
         try await withDatabase(fixture) { database in
@@ -139,7 +139,7 @@ struct MigrationScriptTests {
         }
     }
 
-    @Test("It has no text that SQLAlchemy, Knex or Flyway take for a parameter")
+    @Test("The migration script contains nothing that SQLAlchemy, Knex or Flyway would treat as a parameter")
     func placeholders() throws {
         let found = try PostgreSQLReservationStore.migrationScript().matches(of: #/[^:\w]:[\w$]+|\\:|\?|\$\{|%\(/#)
         #expect(found.map(\.output) == [])

@@ -3,16 +3,16 @@ import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
-@Suite("A role with the rights that the first release asked for", .timeLimit(.minutes(5)))
+@Suite("A role with the privileges that the first release required", .timeLimit(.minutes(5)))
 struct RoleTests {
     @Test(
-        "it sells before the owner has migrated, and can do all afterwards on the same connections",
+        "The role can sell before the owner migrates, and use the new features afterwards without reconnecting",
         arguments: [true, false])
     func upgrade(mayPublicExecute: Bool) async throws {
         try await withTemporaryDirectory { folder in
             let database = try await PostgreSQLDatabase(folder: folder)
             try await database.restore(from: "\(Fixture.home)/postgresql-6")
-            // Its name needs quotes.
+            // The role's name needs quoting on purpose.
             let role = "Clerk-\(database.name)"
             let hardening = [
                 "ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC",

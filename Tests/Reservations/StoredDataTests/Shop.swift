@@ -3,7 +3,8 @@ import Reservations
 @_exported import SuiteSupport
 import TestSupport
 
-/// One process of an application. Prefixes and the number of lines are the defaults: stored data depend on them.
+/// One process of an application. It keeps the default prefixes and number of partitions, because stored data depend on
+/// them.
 struct Shop {
     /// The item that has a waiting line.
     static let concert = Bucket.counted("콘서트 🎫")
@@ -12,7 +13,7 @@ struct Shop {
     let queue: RedisStreamQueue
     let service: ReservationService
 
-    /// - Parameter serves: whether waiting requests get their turn.
+    /// - Parameter serves: Whether this process serves the waiting requests.
     static func with<Value>(
         _ database: any Database, _ redis: RedisTestServer, serves: Bool = false, _ body: (Shop) async throws -> Value
     ) async throws -> Value {
@@ -24,14 +25,14 @@ struct Shop {
         var lines = WaitingLine.Configuration()
         lines.ownerTTL = .seconds(60)
         lines.ownsPartitions = serves
-        // Silence is measured by the clock of Redis, which is not set.
+        // Silence is measured by Redis's clock, which the tests do not control.
         lines.silence = nil
         let line = try WaitingLine(store: store, queue: queue, locks: locks, configuration: lines)
         var configuration = ReservationService.Configuration()
         configuration.strategies[concert.item] = .queued(line)
         configuration.lateConfirmation = .rehold
         let service = try ReservationService(store: store, configuration: configuration)
-        // Fails with a sentence where the line would only not open.
+        // This throws a clear error in cases where the line would just never open.
         _ = try await store.preparePartitions(lines.partitions)
         let running = Task { try await line.run() }
         let result: Result<Value, any Error>
@@ -49,7 +50,7 @@ struct Shop {
         return try result.get()
     }
 
-    /// Of a request that has been in a line.
+    /// The stored state of a request that has been in a line.
     func request(_ key: String, of holder: String) async throws -> QueuedRequest {
         guard case let found?? = try await store.requests([RequestName(caller: holder, key: key)]).first else {
             throw TestSupportError("\(holder) has no request \(key).")

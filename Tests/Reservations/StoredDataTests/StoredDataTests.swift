@@ -6,12 +6,16 @@ import Testing
 
 @Suite("Stored data", .serialized, .timeLimit(.minutes(5)))
 struct StoredDataTests {
-    @Test("what an earlier version stored is read whole, replayed and sold out", arguments: Fixture.committed)
+    @Test(
+        "Data from an earlier version is read intact, its keys replay, and its remaining stock can be sold",
+        arguments: Fixture.committed)
     func opens(_ fixture: Fixture) async throws {
         try await expectWhole(fixture)
     }
 
-    @Test("a migrated schema is the same as a new one: no landed step was edited", arguments: Fixture.committed)
+    @Test(
+        "A migrated schema equals a new one, which shows that no committed step was edited",
+        arguments: Fixture.committed)
     func sameSchema(_ fixture: Fixture) async throws {
         let new = try await fixture.kind.withDatabase { database in
             try await database.migrate()
@@ -29,13 +33,13 @@ struct StoredDataTests {
         }
     }
 
-    /// A migration leaves these for the calls that are under way.
+    /// A migration keeps these functions for calls that are still running.
     private static let retiredFunctions = """
         hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, batch_shortage,
         settle(uuid[], bigint[], bigint[], text, text)
         """
 
-    @Test("a confirmation that waits for its row while the functions are replaced still succeeds")
+    @Test("A confirmation that waits for its row while the functions are replaced still succeeds")
     func callUnderWay() async throws {
         try await withTemporaryDirectory { folder in
             let database = try await PostgreSQLDatabase(folder: folder)
@@ -43,13 +47,14 @@ struct StoredDataTests {
             var configuration = PostgreSQLReservationStore.Configuration()
             configuration.lockTimeout = .seconds(100)
             configuration.statementTimeout = .seconds(120)
-            // The indexes for searches cannot be built beside the open transaction.
+            // The search indexes cannot be built while the transaction is open.
             configuration.migrationTimeout = .milliseconds(200)
             let url = try await PostgreSQLTestCluster.shared.value.url(user: "postgres", database: database.name)
             let store = try PostgreSQLReservationStore(
                 url: url, configuration: configuration, settings: ["idle_in_transaction_session_timeout": "0"])
             await #expect(throws: Never.self) {
-                // A step would wait for the confirmation to end, so only the functions are left to the migration.
+                // A step would wait for the confirmation to end. So apply the steps now, and leave only the functions
+                // to the migration.
                 let steps = SchemaSource.steps.dropFirst(2).flatMap(SchemaSource.statements(of:))
                 let version = Statement("INSERT INTO schema_version VALUES (\(5 + SchemaSource.steps.count), 6)")
                 _ = try await store.client.run(steps + [version], mayCommit: true)
@@ -62,7 +67,9 @@ struct StoredDataTests {
                     return await Task {
                         let waiters =
                             "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
-                        try await waitUntil("it waits for its row") { try await store.client.query(waiters).count == 1 }
+                        try await waitUntil("the confirmation waits for its row") {
+                            try await store.client.query(waiters).count == 1
+                        }
                         try await store.migrate()
                         return confirming
                     }.result
@@ -74,7 +81,7 @@ struct StoredDataTests {
         }
     }
 
-    @Test("every version of a schema has a fixture, and today's can be written", arguments: StoreKind.allCases)
+    @Test("Every schema version has a fixture, and the current version can write one", arguments: StoreKind.allCases)
     func everyVersion(_ kind: StoreKind) async throws {
         let latest = try await kind.withDatabase { database in
             try await database.migrate()
@@ -88,7 +95,7 @@ struct StoredDataTests {
             let answers = try fixture.answers().flatMap(\.answer)
             let kinds = Bucket.Kind.allCases.map(\.rawValue) + ReservationEvent.Kind.allCases.map(\.rawValue)
             for word in Reservation.State.allCases.map(\.rawValue) + kinds {
-                #expect(answers.contains { $0.hasPrefix(word) }, "The writer stores nothing that is \(word).")
+                #expect(answers.contains { $0.hasPrefix(word) }, "The writer stores no example of \(word).")
             }
             try await expectWhole(fixture)
             if ProcessInfo.processInfo.environment["WRITE_FIXTURES"] == "1", !files.fileExists(atPath: folder(latest)) {
@@ -151,7 +158,7 @@ struct StoredDataTests {
             #expect(hold.expiresAt.timeIntervalSince(hold.createdAt) == ttl)
             #expect(hold.hardDeadline.timeIntervalSince(hold.createdAt) == total)
         }
-        // There was enough for one of the last two.
+        // The stock was enough for only one of the last two requests.
         await expectShortage { try await decision("newcomer") }
     }
 
@@ -186,7 +193,7 @@ struct StoredDataTests {
         #expect(try await service.audit().findings == [])
     }
 
-    /// Old holds still end and old keys are still forgotten, and neither before its time.
+    /// Checks that old holds still expire and old keys are still deleted, and neither too early.
     private func expectAging(_ shop: Shop, _ database: any Database) async throws {
         #expect(try await shop.store.forgetRequests(olderThan: .seconds(3_600), limit: 1_000) == 0)
         try await database.setClock(to: 86_400)
@@ -197,7 +204,8 @@ struct StoredDataTests {
         #expect(try await shop.service.audit().findings == [])
     }
 
-    /// Their keys are forgotten by now. The first release kept no references: the migration takes them from the keys.
+    /// The payments' keys are deleted by now. The first release stored no references, so the migration derives them
+    /// from the keys.
     private func expectPaymentsKnown(_ service: ReservationService) async throws {
         let sales = try await service.orders.find(ReservationQuery(reference: "결제")).reservations
         #expect(sales.map(\.holder).sorted() == ["confirmed", "late", "returned"])
@@ -219,7 +227,7 @@ struct StoredDataTests {
         }
     }
 
-    /// By bytes: `String` takes two spellings of a letter for the same.
+    /// Compares bytes, because `String` treats canonically equivalent spellings as equal.
     private func expectSame(
         _ found: [String], _ expected: [String], _ what: String, sourceLocation: SourceLocation = #_sourceLocation
     ) {

@@ -2,22 +2,23 @@ import Foundation
 import Reservations
 import TestSupport
 
-/// Fills a database with everything that a store keeps. Only add to it: the checks count on this in older fixtures.
+/// Fills a database with every kind of data that a store keeps. Only add to it, because the checks expect this data in
+/// older fixtures too.
 struct Writer {
-    /// The clock when a fixture is read, in seconds after its first row.
+    /// The time at which a fixture is read, in seconds after its first row.
     static let end = 180
     static let shirt = Bucket.counted("티셔츠")
     static let seats = (1...5).map { Bucket.seat("Théâtre", "가-\($0)") }
     static let stay = Line.stay("Doppelzimmer Süd", arrival: "2026-12-31", nights: 2)
-    /// Two spellings of one word are two items.
+    /// Two Unicode spellings of one word, which are different items.
     static let cafes = [Bucket.counted("caf\u{E9}"), .counted("cafe\u{301}")]
-    /// A `Double` cannot hold it.
+    /// A value that a `Double` cannot represent.
     static let fence: Int64 = (1 << 53) + 1
 
-    /// A live hold of every kind of bucket, under the key `cart`.
+    /// This holder has a live hold on every kind of bucket, under the key `cart`.
     static let holder = "Zoë \"O'Neil\" \\ 김"
     static let cart = [Line(shirt, quantity: 2), Line(seats[0])] + stay
-    /// Two wait under the key `줄`: the first is missing from the stream, the second is in it.
+    /// Two requests wait under the key `줄`. The first is missing from the stream, and the second is in it.
     static let waiting = [
         (holder: "누락", lines: [Line(stay[0].bucket), Line(seats[4])], ttl: 600.0, total: 1_200.0),
         (holder: "대기", lines: [Line(Shop.concert, quantity: 2)], ttl: 90.5, total: 7_200.0),
@@ -70,7 +71,7 @@ struct Writer {
         let stock =
             [(Self.shirt, 20), (Self.shirt, -3), (Shop.concert, 5), (Self.cafes[0], 1), (Self.cafes[1], 2)]
             + Self.seats.map { ($0, 1) } + Self.stay.map { ($0.bucket, 4) }
-        // The service makes no such twin, but stores have them.
+        // The service refuses to create a second spelling, but existing stores may have one.
         for cafe in Self.cafes { _ = try await shop.store.restock(StockChange(bucket: cafe, delta: 0, actor: "창고")) }
         for (bucket, delta) in stock {
             try await make(.restock(bucket: bucket, by: delta, actor: "창고", key: "입고 \(delta)"))
@@ -84,7 +85,7 @@ struct Writer {
         try await database.setClock(to: 60)
         try await make(.confirm(id: late, holder: "late", key: "결제"))
         try await shop.service.sweep()
-        // Its time is up at the end, and nobody has swept it.
+        // This hold has expired by the end, but is not swept.
         _ = try await hold(shirt, "overdue", milliseconds: 10_000)
         _ = try await hold(Self.cart, Self.holder, milliseconds: nil)
         let extended = try await hold(shirt, "extended", milliseconds: 30_500)
@@ -100,7 +101,7 @@ struct Writer {
         try await database.setClock(to: 80)
         try await make(.giveBack(id: returned, holder: "returned", key: "반품"))
         _ = try await shop.store.claim(try claim([Line(Self.cafes[1])], "fenced"), by: .fenced(token: Self.fence))
-        // Refused because of what is stored: a key for something else, and a second payment.
+        // The stored data must cause these to be refused: a reused key, and a second payment.
         repeatable.append(.reserve(lines: shirt, holder: Self.holder, milliseconds: nil, key: "cart"))
         repeatable.append(.confirm(id: confirmed, holder: "confirmed", key: "또 결제"))
     }
@@ -120,7 +121,7 @@ struct Writer {
         try await make(.change(id: first, lines: three, holder: holder, key: "변경"))
         try await make(.confirm(id: cart, holder: holder, key: "주문"))
         try await make(.giveBackPart(id: cart, lines: one, holder: holder, key: "반품"))
-        // Refused because of what is stored: the limit, the closing, and the change.
+        // The stored limit, closed item and change must cause these to be refused.
         repeatable += [three, [Line(Self.closed)]].map {
             .reserve(lines: $0, holder: holder, milliseconds: nil, key: "더")
         }
@@ -146,12 +147,12 @@ struct Writer {
         try await make(.confirm(id: party, holder: "party", key: "표"))
         try await make(
             .exchange(id: party, lines: levels.suffix(2).map { Line($0.bucket) }, holder: "party", key: "교환"))
-        // Refused because of what is stored: the window.
+        // The stored window of sale must cause this to be refused.
         repeatable.append(.reserve(lines: [Line(.counted("preview"))], holder: "party", milliseconds: nil, key: "더"))
         reads.append(.seating(item: "opera"))
     }
 
-    /// Plays the line's owner, so that every request comes to the end that it is named for.
+    /// Acts as the line's owner, so that each request gets the outcome that its holder is named after.
     private mutating func queue() async throws {
         let (store, queue) = (shop.store, shop.queue)
         let quantities = [("served", 2), ("not now", 4), ("skipped", 1), ("failed", 1), ("withdrawn", 1)]
@@ -159,7 +160,7 @@ struct Writer {
             let lines = [Line(Shop.concert, quantity: quantity)]
             let call = Call.reserve(lines: lines, holder: holder, milliseconds: nil, key: "줄")
             _ = try await call.answer(in: shop)
-            // The others would enter the line again.
+            // Repeating the other requests would put them into the line again.
             if holder == "served" { repeatable.append(call) }
         }
         try await shop.service.withdraw("줄", for: "withdrawn")
@@ -200,7 +201,7 @@ struct Writer {
         return try await shop.service.reserve(lines, for: holder, ttl: ttl, key: "cart").id
     }
 
-    /// For what the service does not let its caller choose: a token, a limit, the process that waits.
+    /// Builds a claim directly, to set what the service does not expose: the token, the limit and the waiting process.
     private func claim(_ lines: [Line], _ holder: String) throws -> Claim {
         var claim = Claim(
             id: .make(), holder: holder, cart: try Cart(merging: lines, limits: ReservationLimits()),

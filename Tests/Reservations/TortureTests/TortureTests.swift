@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// One after the other: each is many processes.
+/// These tests run serially, because each starts many processes.
 @Suite("Torture of reservations", .serialized, .timeLimit(.minutes(5)))
 struct TortureTests {
     private func torture(_ arguments: String...) async throws -> [String] {
@@ -9,20 +9,22 @@ struct TortureTests {
         return await worker.lines.reduce(into: []) { $0.append($1) }
     }
 
-    @Test("Processes killed and stopped, Redis emptied, PostgreSQL restarted: nothing oversold, lost or sold twice")
+    @Test(
+        "Nothing is oversold, lost or sold twice when processes are killed or paused, Redis is emptied and PostgreSQL restarts"
+    )
     func postgreSQL() async throws {
         let lines = try await torture("--store", "postgresql", "--seconds", "10")
         #expect(lines.last == "ok", "\(lines.joined(separator: "\n"))")
     }
 
-    @Test("Processes on one SQLite file killed and stopped, Redis emptied: nothing oversold, lost or sold twice")
+    @Test("Nothing is oversold, lost or sold twice on SQLite when processes are killed or paused and Redis is emptied")
     func sqlite() async throws {
         let lines = try await torture("--store", "sqlite", "--seconds", "8")
         #expect(lines.last == "ok", "\(lines.joined(separator: "\n"))")
     }
 
     @Test(
-        "Waiting lines in processes that are killed and stopped, Redis emptied and restarted: nothing oversold or lost",
+        "Waiting lines oversell and lose nothing when processes are killed or paused, and Redis is emptied and restarted",
         arguments: ["postgresql", "sqlite"])
     func lines(store: String) async throws {
         let lines = try await torture("--store", store, "--line", "yes", "--seconds", "8")
@@ -30,7 +32,7 @@ struct TortureTests {
     }
 
     @Test(
-        "An owner killed between every two steps: first come, first served, and nobody lost",
+        "A line keeps its order and loses no request when its owner is killed between any two steps",
         arguments: ["postgresql", "sqlite"])
     func steps(store: String) async throws {
         let worker = try WorkerProcess(["line-steps", "--store", store])
@@ -38,7 +40,7 @@ struct TortureTests {
         #expect(lines.last == "ok", "\(lines.joined(separator: "\n"))")
     }
 
-    @Test("Rows that do not look at the token are caught: somebody wrote after one with a greater token")
+    @Test("The torture test catches rows that ignore the token, by a write that follows one with a greater token")
     func withoutFence() async throws {
         let lines = try await torture("--store", "postgresql", "--seconds", "3", "--mutant", "fence")
         #expect(lines.last == "FAILED", "\(lines.joined(separator: "\n"))")
@@ -46,7 +48,7 @@ struct TortureTests {
         #expect(lines.contains { $0.contains("oversell 0, lost 0, duplicates 0, deadlocks 0, audit findings 0") })
     }
 
-    @Test("A line that does not look at the token is caught: two have gone on from one place")
+    @Test("The torture test catches a line that ignores the token, by two owners that continue from one position")
     func lineWithoutFence() async throws {
         let lines = try await torture("--store", "postgresql", "--line", "yes", "--seconds", "3", "--mutant", "fence")
         #expect(lines.last == "FAILED", "\(lines.joined(separator: "\n"))")
@@ -55,7 +57,7 @@ struct TortureTests {
             "\(lines.joined(separator: "\n"))")
     }
 
-    @Test("A line that decides on a request twice is caught: a holder has two reservations")
+    @Test("The torture test catches a line that decides a request twice, by a holder with two reservations")
     func lineDecidesTwice() async throws {
         let lines = try await torture("--store", "sqlite", "--line", "yes", "--seconds", "2", "--mutant", "twice")
         #expect(lines.last == "FAILED", "\(lines.joined(separator: "\n"))")
@@ -63,7 +65,7 @@ struct TortureTests {
     }
 
     @Test(
-        "A store that fails, or refuses what it must not, is caught and not taken for one that is sold out",
+        "The torture test catches a store that fails or refuses wrongly, and does not mistake that for sold out",
         arguments: [("failing", " failed "), ("forgetful", " not-found")])
     func failing(mutant: String, word: String) async throws {
         let lines = try await torture("--store", "sqlite", "--seconds", "1", "--mutant", mutant)

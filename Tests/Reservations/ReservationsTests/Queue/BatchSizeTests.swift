@@ -2,7 +2,7 @@ import Reservations
 import Testing
 
 @Suite struct BatchSizeTests {
-    /// The size of each of so many batches, when a transaction costs this much and each request that much more.
+    /// The sizes of 100 consecutive batches, given a fixed cost per transaction and a further cost per request.
     private static func sizes(_ size: inout BatchSize, transaction: Duration, request: Duration) -> [Int] {
         (0..<100).map { _ in
             let count = size.limit

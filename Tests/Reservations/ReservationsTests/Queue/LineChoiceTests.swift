@@ -2,19 +2,19 @@ import RedisLocks
 import Reservations
 import Testing
 
-/// Which carts may go by a waiting line, and which stores a line may serve.
+/// Which carts may use a waiting line, and which stores a line may serve.
 @Suite("The choice of a line", .timeLimit(.minutes(5)))
 struct LineChoiceTests {
     private let store = InMemoryReservationStore()
 
-    /// Nothing is sent before a line runs.
+    /// A line connects to nothing until it runs, so this address is never used.
     private func line() throws -> WaitingLine {
         try WaitingLine(
             store: store, queue: InMemoryReservationQueue(), locks: RedisLocks(.node("redis://127.0.0.1:1")))
     }
 
     @Test(
-        "An item that waits in a line is reserved by itself: with another beside it, its line would be passed by",
+        "A cart that mixes a queued item with another strategy's item is refused, because it could bypass the line",
         arguments: [false, true])
     func mixedCart(isDefault: Bool) async throws {
         var configuration = ReservationService.Configuration()
@@ -36,7 +36,7 @@ struct LineChoiceTests {
             try await service.reserve([Line(.counted("badge")), Line(.counted("shirt"))], for: "ann").state == .held)
     }
 
-    @Test("What goes by the default line may be in one cart")
+    @Test("Items that use the default line may share a cart")
     func defaultLine() async throws {
         var configuration = ReservationService.Configuration()
         configuration.strategy = .queued(try line())
@@ -45,11 +45,11 @@ struct LineChoiceTests {
         let error = await #expect(throws: ReservationError.self) {
             _ = try await service.reserve([Line(.counted("poster")), Line(.counted("shirt"))], for: "ann", key: "k")
         }
-        // It would wait, if the line ran.
+        // The cart is valid, and would wait if the line were running.
         #expect(error?.code == .lineClosed)
     }
 
-    @Test("A line on another store is refused: what is held there could not be confirmed here")
+    @Test("A line that uses another store is refused, because its holds could not be confirmed")
     func otherStore() throws {
         var configuration = ReservationService.Configuration()
         configuration.strategy = .queued(try line())

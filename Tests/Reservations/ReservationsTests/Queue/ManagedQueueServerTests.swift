@@ -6,7 +6,9 @@ import Testing
 
 @Suite("A queue on a managed server", .timeLimit(.minutes(5)))
 struct ManagedQueueServerTests {
-    @Test("A server that may evict keys serves, and is warned of once", arguments: ["volatile-lru", "noeviction"])
+    @Test(
+        "The queue works on a server that may evict keys, and warns about it once",
+        arguments: ["volatile-lru", "noeviction"])
     func eviction(policy: String) async throws {
         var options = RedisTestServer.Options()
         (options.maxMemory, options.maxMemoryPolicy) = ("100mb", policy)
@@ -23,13 +25,13 @@ struct ManagedQueueServerTests {
         #expect(log.entries.count { $0.level == .warning } == (policy == "noeviction" ? 0 : 1))
     }
 
-    @Test("A replica is known without ROLE")
+    @Test("The queue detects a replica even if the ROLE command is disabled")
     func replica() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["rename-command ROLE \"\"", "replicaof 127.0.0.1 1"]
         try await RedisTestServer.with(options) { server in
             let queue = try RedisStreamQueue(server.url, configuration: .patient)
-            // A replica would answer that nobody waits.
+            // Reading from a replica would wrongly report an empty queue.
             await #expect(throws: QueueError.self) {
                 try await queue.read(0, after: .start, limit: 1, wait: .milliseconds(10))
             }

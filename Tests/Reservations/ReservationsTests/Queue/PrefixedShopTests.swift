@@ -16,7 +16,7 @@ struct PrefixedShopTests {
             configuration.failoverGuard = .unsafeOff
             try await RedisLocks.with(.node(urls[0]), configuration: configuration) { try await sell($0, queue) }
             await queue.close()
-            // This is a stored format.
+            // The key's name is a stored format, and must not change.
             #expect(try servers.contains { try $0.command("EXISTS", prefix + "{rsv:q:0}") == "1" })
         }
     }
@@ -63,7 +63,7 @@ struct PrefixedShopTests {
         try await ShardedDatabase.with { try await expectSales(at: $0, on: $1, under: "shop:{locks}:") }
     }
 
-    @Test("The queue refuses a key prefix that cannot work")
+    @Test("The queue refuses a key prefix with an unmatched brace")
     func refusal() {
         var configuration = RedisStreamQueue.Configuration()
         configuration.keyPrefix = "shop:{"

@@ -2,14 +2,14 @@ import ReservationStoreConformance
 import Reservations
 import Synchronization
 
-/// A store whose line a test watches, holds up or breaks.
+/// A store that lets a test observe, delay or fail the operations of a waiting line.
 final class ProbedQueueStore: QueueingStoreWrapper {
     let queueing: any QueueingReservationStore
-    /// Before a batch is decided. An error is thrown, and nothing has happened.
+    /// Called before a batch is decided. If it returns an error, the call throws that and has no effect.
     private let onDecide: @Sendable (QueueBatch) async -> StoreError?
-    /// Before requests are written down. An error is thrown, and nothing has happened.
+    /// Called before requests are enqueued. If it returns an error, the call throws that and has no effect.
     private let onEnqueue: @Sendable ([Claim]) async -> StoreError?
-    /// What a batch has come to.
+    /// Called with the outcome of each batch.
     private let onDecided: @Sendable (BatchOutcome) -> Void
     private let asked = Mutex(0)
 
@@ -36,7 +36,7 @@ final class ProbedQueueStore: QueueingStoreWrapper {
     }
 
     private let left = Mutex(0)
-    /// How often somebody has left the line.
+    /// The number of withdrawals.
     var leavings: Int { left.withLock { $0 } }
 
     func withdraw(_ request: RequestName, asker: Int64?) async throws(StoreError) -> QueuedRequest? {
@@ -55,7 +55,7 @@ final class ProbedQueueStore: QueueingStoreWrapper {
         return try await queueing.enqueue(claims, in: partition, limits: limits)
     }
 
-    /// The statement is under way, whatever becomes of the task that sent it.
+    /// Runs to completion even if its task is cancelled, like a statement that was already sent.
     func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
         let result = await Task.detached { [self] () -> Result<BatchOutcome, StoreError> in
             if let error = await onDecide(batch) { return .failure(error) }

@@ -7,7 +7,9 @@ import Testing
 
 @Suite("Reservations while the login to Redis fails", .timeLimit(.minutes(5)))
 struct QueueLoginTests {
-    @Test("A queue's writes, blocking reads and announcements go on afterwards", arguments: LoginTrouble.Kind.allCases)
+    @Test(
+        "A queue's writes, blocking reads and announcements resume after a failed login",
+        arguments: LoginTrouble.Kind.allCases)
     func queue(kind: LoginTrouble.Kind) async throws {
         try await RedisTestServer.with { server in
             let trouble = try LoginTrouble(kind, on: [server])
@@ -17,7 +19,7 @@ struct QueueLoginTests {
             let queue = try RedisStreamQueue(
                 server.url, configuration: configuration, logger: Logger(label: "test") { _ in log })
             let news = await queue.announcements(of: 0)
-            try await waitUntil("it listens") { try !server.command("PUBSUB", "CHANNELS").isEmpty }
+            try await waitUntil("the queue has subscribed") { try !server.command("PUBSUB", "CHANNELS").isEmpty }
 
             try trouble.begin()
             async let entries = queue.read(0, after: .start, limit: 1, wait: .seconds(60))
@@ -27,7 +29,7 @@ struct QueueLoginTests {
 
             try await appended
             #expect(try await entries.count == 1)
-            try await waitUntil("it listens again") { try !server.command("PUBSUB", "CHANNELS").isEmpty }
+            try await waitUntil("the queue has subscribed again") { try !server.command("PUBSUB", "CHANNELS").isEmpty }
             try await queue.announce(QueueProgress(served: 1, decided: 1, took: .zero), of: 0)
             #expect(await news.first { _ in true }?.served == 1)
             #expect(!"\(log.entries)".contains("secret"))
@@ -35,7 +37,7 @@ struct QueueLoginTests {
         }
     }
 
-    @Test("The strategy locked falls back, as it does in an outage")
+    @Test("The strategy `locked` falls back while the login fails, as it does in an outage")
     func fallbackInRealTime() async throws {
         try await RedisTestServer.with { server in
             let trouble = try LoginTrouble(.oldToken, on: [server])

@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// One process of a service with a waiting line: lines that run, and a service that uses them.
+/// One process of an application, with a waiting line and a service that uses it.
 struct QueueRig: Sendable {
     let store: any QueueingReservationStore
     let queue: any ReservationQueue
@@ -37,12 +37,12 @@ struct QueueRig: Sendable {
         self.service = try ReservationService(store: Unread(queueing: store), configuration: service)
     }
 
-    /// Tells of no shortage beforehand, so that everybody gets a ticket, however fast the line is.
+    /// Reports no shortages in advance, so that every request gets a ticket, however fast the line is.
     private struct Unread: QueueingStoreWrapper {
         let queueing: any QueueingReservationStore
     }
 
-    /// Runs the lines while `body` does.
+    /// Runs the line for the duration of `body`.
     func running<Result: Sendable>(_ body: @escaping @Sendable (QueueRig) async throws -> Result) async throws -> Result
     {
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -55,7 +55,7 @@ struct QueueRig: Sendable {
 }
 
 extension QueueRig {
-    /// Another process on the same store, queue and lock server.
+    /// Simulates another process that uses the same store, queue and lock server.
     static func with<Result: Sendable>(
         _ store: any QueueingReservationStore, _ queue: any ReservationQueue, _ server: RedisTestServer,
         ttl: Duration = .seconds(60), _ configure: (inout WaitingLine.Configuration) -> Void = { _ in },
@@ -76,7 +76,7 @@ extension QueueRig {
         }
     }
 
-    /// Who asks for a shirt, and is put into the line.
+    /// Submits a request for one unit, and expects it to get a ticket.
     func submit(_ holder: String, key: String = "k", _ item: String = "shirt") async throws -> Ticket {
         switch try await service.submit([Line(.counted(item))], for: holder, key: key) {
         case .queued(let ticket): return ticket
@@ -84,7 +84,7 @@ extension QueueRig {
         }
     }
 
-    /// Asks for what may have been decided before, in another process, and waits if it was not.
+    /// Reserves a shirt, and returns the outcome. Unlike `outcome(of:)`, it accepts a request that is already decided.
     func reserved(_ holder: String, key: String = "k") async -> String {
         do throws(ReservationError) {
             return try await service.reserve([Line(.counted("shirt"))], for: holder, key: key).state.rawValue
@@ -93,19 +93,19 @@ extension QueueRig {
         }
     }
 
-    /// Asks, and waits for what comes of it.
+    /// Submits a request, and waits for its outcome.
     func outcome(of holder: String) async throws -> String {
         await (try await submit(holder)).outcome()
     }
 
-    /// All of them, one after the other.
+    /// Submits requests for `count` buyers, one after the other.
     func submit(_ count: Int) async throws -> [Ticket] {
         var tickets: [Ticket] = []
         for buyer in 0..<count { tickets.append(try await submit("buyer-\(buyer)")) }
         return tickets
     }
 
-    /// In the order of the tickets: what each has come to.
+    /// The outcomes of the tickets, in the same order.
     static func outcomes(_ tickets: [Ticket]) async -> [String] {
         await withTaskGroup(of: (Int, String).self) { group in
             for (index, ticket) in tickets.enumerated() { group.addTask { (index, await ticket.outcome()) } }
@@ -115,7 +115,7 @@ extension QueueRig {
 }
 
 extension Ticket {
-    /// The state of the reservation, or why there is none.
+    /// The reservation's state, or the error's code.
     func outcome() async -> String {
         do throws(ReservationError) {
             return try await reservation().state.rawValue
@@ -125,7 +125,7 @@ extension Ticket {
     }
 }
 
-/// A rig in memory, whose locks are those of a real client on an in-memory node with the system's clock.
+/// Runs `body` with a rig whose store and queue are in memory by default, and whose locks use a new Redis server.
 func withQueueRig<Result: Sendable>(
     store: any QueueingReservationStore = InMemoryReservationStore(),
     queue: any ReservationQueue = InMemoryReservationQueue(),

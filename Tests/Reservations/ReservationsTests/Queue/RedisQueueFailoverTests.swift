@@ -2,12 +2,13 @@ import Reservations
 import TestSupport
 import Testing
 
-/// A master that has become a replica keeps its clients connected, and answers those who only read or listen as if nothing had happened.
-@Suite("A queue on Redis Streams, and a failover", .timeLimit(.minutes(5)))
+/// A master that is demoted to a replica keeps its clients connected, and gives readers and subscribers no sign of the
+/// change.
+@Suite("A queue on Redis Streams during a failover", .timeLimit(.minutes(5)))
 struct RedisQueueFailoverTests {
     private typealias Queue = RedisStreamQueueTests
 
-    /// Of a master that is not there: all that counts is that this one is none any more.
+    /// Makes the server a replica. Its master does not exist, because only the role matters.
     private static func demote(_ server: RedisTestServer) throws {
         _ = try server.command("REPLICAOF", "127.0.0.1", "1")
     }
@@ -23,7 +24,7 @@ struct RedisQueueFailoverTests {
         }
     }
 
-    @Test("When a write is refused, those who read and listen leave the old master, too")
+    @Test("When a write is refused, the queue also drops its reading and subscribing connections to the old master")
     func demoted() async throws {
         try await Queue.with(timeout: .seconds(30)) { queue, server in
             try await queue.append(Queue.names(0..<1), to: 0)
@@ -49,7 +50,7 @@ struct RedisQueueFailoverTests {
         }
     }
 
-    @Test("A reader that connects while the address still leads to the old master does not take it for an empty queue")
+    @Test("A read that connects to a demoted master fails as unavailable, instead of reporting an empty queue")
     func lateAddressInRealTime() async throws {
         try await Queue.with(timeout: .milliseconds(300)) { queue, server in
             try Self.demote(server)
@@ -59,7 +60,7 @@ struct RedisQueueFailoverTests {
         }
     }
 
-    @Test("A process that only reads leaves a replica that refuses to be read", arguments: [true, false])
+    @Test("A process that only reads disconnects from a replica that refuses reads", arguments: [true, false])
     func refusedRead(isReadingEntries: Bool) async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["replica-serve-stale-data no"]

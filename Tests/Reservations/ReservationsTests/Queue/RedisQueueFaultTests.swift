@@ -6,9 +6,9 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("A queue on Redis, and what servers and networks do to it", .timeLimit(.minutes(5)))
+@Suite("A queue on Redis under server and network faults", .timeLimit(.minutes(5)))
 struct RedisQueueFaultTests {
-    /// Commands over one connection, announcements over another.
+    /// Sends commands through one queue, and receives announcements through another.
     private struct Split: QueueWrapper {
         let inner: RedisStreamQueue
         let announced: RedisStreamQueue
@@ -18,7 +18,7 @@ struct RedisQueueFaultTests {
         }
     }
 
-    /// Does something else to each of the first requests or replies that come after the handshake.
+    /// Applies random faults to up to `count` of the queue's requests or replies, but not to the handshake.
     private final class Trouble: Sendable {
         private let left: Countdown
         private let generator: Mutex<SeededGenerator>
@@ -41,7 +41,7 @@ struct RedisQueueFaultTests {
     }
 
     @Test(
-        "Requests that come twice, connections that break, answers that come late or never: all are decided, once",
+        "Every request is decided once despite duplicated commands, broken connections, and late or lost replies",
         arguments: [1, 2, 3] as [UInt64])
     func networkInRealTime(seed: UInt64) async throws {
         let (stock, buyers) = (60, 90)
@@ -79,12 +79,12 @@ struct RedisQueueFaultTests {
             }
         }
         let names = decided.withLock { $0 }
-        #expect(names.count == buyers && Set(names).count == buyers, "Somebody was decided on twice, or not at all.")
+        #expect(names.count == buyers && Set(names).count == buyers, "A request was decided twice, or not at all.")
         #expect(try await memory.states(of: [.counted("shirt")]).map(\.held) == [stock])
         #expect(try await memory.audit(grace: .seconds(5)).isClean)
     }
 
-    /// The user of the documentation.
+    /// The ACL user that the manual recommends.
     private static var minimalUser: RedisTestServer.Options {
         var options = RedisTestServer.Options()
         options.users = [
@@ -97,7 +97,7 @@ struct RedisQueueFaultTests {
         return options
     }
 
-    @Test("The user of the documentation may stop listening to one line, and still hears of the others")
+    @Test("The manual's ACL user can unsubscribe from one partition, and still receives the others' announcements")
     func minimalUserStopsListening() async throws {
         let handler = InMemoryLogHandler()
         try await RedisTestServer.with(Self.minimalUser) { server in
@@ -108,9 +108,9 @@ struct RedisQueueFaultTests {
             }
             let news = await queue.announcements(of: 1)
             let ending = Task { [stream = await queue.announcements(of: 0)] in for await _ in stream {} }
-            try await waitUntil("somebody listens to both") { try listeners(0) && listeners(1) }
+            try await waitUntil("both channels have a subscriber") { try listeners(0) && listeners(1) }
             ending.cancel()
-            try await waitUntil("nobody listens to the first") { try !listeners(0) }
+            try await waitUntil("the first channel has no subscriber") { try !listeners(0) }
             try await queue.announce(QueueProgress(served: 1, decided: 1, took: .zero), of: 1)
             #expect(await news.first { _ in true }?.served == 1)
             await queue.close()
@@ -118,7 +118,7 @@ struct RedisQueueFaultTests {
         #expect(handler.entries.isEmpty, "\(handler.entries)")
     }
 
-    @Test("The user of the documentation may do all that a line needs")
+    @Test("The manual's ACL user has all permissions that a line needs")
     func minimalUser() async throws {
         try await RedisTestServer.with(Self.minimalUser) { server in
             let queue = try RedisStreamQueue(server.url(user: "lines", password: "s3cret"), configuration: .patient)
@@ -141,7 +141,7 @@ struct RedisQueueFaultTests {
         }
     }
 
-    @Test("A server that refuses announcements is told of once, whatever is subscribed to")
+    @Test("A server that refuses subscriptions is logged once, however many partitions are subscribed to")
     func refused() async throws {
         var options = RedisTestServer.Options()
         options.users = ["worker on >s3cret ~* resetchannels -@all +hello +auth +client +ping"]
@@ -149,7 +149,7 @@ struct RedisQueueFaultTests {
         try await RedisTestServer.with(options) { server in
             let queue = try RedisStreamQueue(
                 server.url(user: "worker", password: "s3cret"), logger: Logger(label: "test") { _ in handler })
-            // Each ends by itself, also when it is asked for again.
+            // Each stream ends on its own, even if it is requested again.
             for partition in [0, 1, 2, 0] { for await _ in await queue.announcements(of: partition) {} }
             await queue.close()
         }
@@ -160,7 +160,7 @@ struct RedisQueueFaultTests {
 
     #if os(Linux)
         @Test(
-            "A server's clock that jumps makes nobody silent who was heard, also before this process has owned the line",
+            "A jump of the server's clock does not make a present buyer silent, even before this process has owned the line",
             arguments: [true, false])
         func clockJumps(isOwner: Bool) async throws {
             let shim = try ClockShim()
@@ -169,7 +169,7 @@ struct RedisQueueFaultTests {
             try await RedisTestServer.with(options) { server in
                 let queue = try RedisStreamQueue(server.url, configuration: .patient)
                 for caller in ["ann", "bob"] {
-                    // Who came long ago, so that it matters whether he was heard since.
+                    // The entries are old, so a buyer counts as present only if touched since.
                     try server.command(
                         "XADD", "{rsv:q:0}", "\(1_000 + (caller == "bob" ? 1 : 0))-0", "c", caller, "k", "k", "n", "1")
                 }
@@ -180,10 +180,10 @@ struct RedisQueueFaultTests {
                 let time = { try #require(Int(server.command("TIME").split(separator: "\n").first ?? "")) }
                 let before = try time()
                 try shim.jump(by: .seconds(3_600))
-                // Valkey looks at the clock a little later.
+                // Valkey caches the time, and notices the jump a little later.
                 try await waitUntil("the server's clock has jumped") { try time() >= before + 3_600 }
                 #expect(try await silent() == [])
-                // Nor is anybody, until all have had the time to be heard again.
+                // No buyer counts as silent until all have had time to show their presence again.
                 #expect(try await silent() == [])
                 await queue.close()
             }

@@ -2,7 +2,7 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("A queue on a Cluster, and behind Sentinels", .timeLimit(.minutes(5)))
+@Suite("A queue on a Cluster or behind Sentinels", .timeLimit(.minutes(5)))
 struct RedisQueueTopologyTests {
     private typealias Queue = RedisStreamQueueTests
 
@@ -31,7 +31,7 @@ struct RedisQueueTopologyTests {
         #expect(await news.first { _ in true } == progress)
     }
 
-    @Test("Partitions spread over the shards, by a Cluster's URL and by a plain one", arguments: [false, true])
+    @Test("Partitions spread over the shards, with either a Cluster URL or a plain one", arguments: [false, true])
     func spread(isPlain: Bool) async throws {
         try await RedisTestCluster.with { cluster in
             try await withQueue(isPlain ? cluster.servers[1].url : cluster.url) { queue in
@@ -69,7 +69,7 @@ struct RedisQueueTopologyTests {
         }
     }
 
-    @Test("Writers, readers and listeners follow the master that Sentinels promote")
+    @Test("Writers, readers and subscribers follow the master that the Sentinels promote")
     func sentinel() async throws {
         try await RedisTestGroup.with(.init(sentinels: 3)) { group in
             try await withQueue(group.url) { queue in

@@ -5,13 +5,13 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("A rush whose Redis loses its memory", .timeLimit(.minutes(5)))
+@Suite("A rush during which Redis is flushed or restarted", .timeLimit(.minutes(5)))
 struct RedisRushTests {
     enum Loss: String, CaseIterable, Sendable {
-        /// While everybody is connected.
+        /// FLUSHALL, with all clients still connected.
         case flush
         case restartEmpty
-        /// With its append-only file.
+        /// A restart that keeps the data in the append-only file.
         case restart
 
         func happen(to server: RedisTestServer) throws {
@@ -24,7 +24,8 @@ struct RedisRushTests {
     }
 
     @Test(
-        "All are decided, exactly the stock is sold, and who was not lost is served in order", arguments: Loss.allCases)
+        "All requests are decided, exactly the stock is sold, and requests from before the fault keep their order",
+        arguments: Loss.allCases)
     func rushInRealTime(loss: Loss) async throws {
         let (stock, before, after) = (150, 200, 100)
         var options = RedisTestServer.Options()
@@ -62,11 +63,11 @@ struct RedisRushTests {
             await queue.close()
         }
         let decided = order.withLock { $0 }
-        #expect(Set(decided).count == decided.count, "Somebody was decided on twice.")
+        #expect(Set(decided).count == decided.count, "A request was decided twice.")
         #expect(decided.count == before + after)
         let numbers = decided.compactMap { Int($0.dropFirst("buyer-".count)) }
         if loss == .restart { #expect(numbers == Array(0..<before + after)) }
-        // Those who were before the loss keep their order among each other, whatever has come between them.
+        // Requests from before the fault keep their relative order, even if later ones are served between them.
         let early = numbers.filter { $0 < before }
         #expect(early == early.sorted())
         #expect(try await memory.states(of: [.counted("shirt")]).map(\.held) == [stock])

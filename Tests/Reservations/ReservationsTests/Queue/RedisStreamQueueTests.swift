@@ -28,7 +28,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Entries come in their order, behind a position, as many as were asked for")
+    @Test("A read returns the entries after a position, in order and up to the limit")
     func reading() async throws {
         try await Self.with { queue, _ in
             #expect(try await queue.lastPosition(of: 0) == nil)
@@ -44,7 +44,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Whoever waits for an entry gets it when it comes")
+    @Test("A blocking read returns an entry as soon as it is appended")
     func blocking() async throws {
         try await Self.with { queue, server in
             async let entries = queue.read(0, after: .start, limit: 10, wait: .seconds(60))
@@ -56,7 +56,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Trimming forgets what was served, and nothing behind it")
+    @Test("Trimming removes the served entries, and no later ones")
     func trimming() async throws {
         try await Self.with { queue, server in
             try await queue.append(Self.names(0..<5), to: 0)
@@ -68,7 +68,7 @@ struct RedisStreamQueueTests {
             #expect(try server.command("ZCARD", "{rsv:q:0}:seen") == "2")
             try await queue.trim(0, through: all[4].position, decided: Self.names(3..<5))
             #expect(try await queue.lastPosition(of: 0) == all[4].position)
-            // One whom nobody has waited for any more for days.
+            // A touch removes presence records that are days old.
             try server.command("ZADD", "{rsv:q:0}:seen", "1000", "long\ngone")
             try await queue.touch(Self.names(7..<8), in: 0)
             #expect(try server.command("ZCARD", "{rsv:q:0}:seen") == "1")
@@ -76,7 +76,7 @@ struct RedisStreamQueueTests {
     }
 
     @Test(
-        "Names of all kinds come back as they went",
+        "Callers and keys with unusual characters survive a round trip",
         arguments: [
             ["O'Hara \"x\" \\ {1}", "*"], ["é", "e\u{301}"], ["한국어 🎟", "\u{1F}\u{7F}"], ["$6\r", "nil"], ["c", "k"],
             [String(repeating: "x", count: 200), String(repeating: "é", count: 100)],
@@ -94,10 +94,10 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("A request that was neither touched nor appended lately is silent")
+    @Test("A request is silent if it was neither touched nor appended recently")
     func silence() async throws {
         try await Self.with { queue, server in
-            // Entries of long ago.
+            // These entries have old timestamps.
             for caller in ["ann", "bob", "cid"] {
                 try server.command(
                     "XADD", "{rsv:q:0}", "\(1_000 + caller.utf8.count)-*", "c", caller, "k", "k", "n", "1")
@@ -111,7 +111,7 @@ struct RedisStreamQueueTests {
             let silent = try await queue.silent(among: all, of: 0, for: .seconds(60))
             #expect(silent.map(\.caller).sorted() == ["ann", "cid"])
             #expect(try await queue.silent(among: [], of: 0, for: .seconds(60)) == [])
-            // The queue has lost them: who was never touched may have been.
+            // If the queue has lost the entries, a request without a presence record may still have been touched.
             let missing = ["ann", "bob", "cid"].map {
                 QueueEntry(position: .start, request: RequestName(caller: $0, key: "k"), number: 1)
             }
@@ -119,11 +119,11 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Who sends the same request again is there when its first entry has its turn")
+    @Test("Appending a request again makes it count as present at its first entry")
     func sentAgain() async throws {
         try await Self.with { queue, server in
             let ann = RequestName(caller: "ann", key: "k")
-            // Of long ago.
+            // This entry has an old timestamp.
             try server.command("XADD", "{rsv:q:0}", "1000-0", "c", "ann", "k", "k", "n", "1")
             let first = try await queue.read(0, after: .start, limit: 1, wait: .seconds(1))
             #expect(try await queue.silent(among: first, of: 0, for: .seconds(60)) == [ann])
@@ -132,13 +132,13 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Who has left is silent although the server's clock was ahead when the entry was written")
+    @Test("An absent buyer is silent even if the server's clock was ahead when the entry was written")
     func clockWasAhead() async throws {
         try await Self.with { queue, server in
             let (ann, ben) = (RequestName(caller: "ann", key: "k"), RequestName(caller: "ben", key: "k"))
             let late: UInt64 = 4_000_000_000_000
             try server.command("XADD", "{rsv:q:0}", "\(late)-0", "c", "ann", "k", "k", "n", "1")
-            // Ids never fall: this one is as late.
+            // Stream ids never decrease, so this entry gets the same timestamp.
             try await queue.append([ben], to: 0)
             try server.command("ZADD", "{rsv:q:0}:seen", "1000", "ann\nk")
             let entries = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
@@ -147,7 +147,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Nobody is silent because the server came back with older data")
+    @Test("No request becomes silent because the server restarted with older data")
     func oldMemory() async throws {
         try await Self.with { queue, server in
             let ann = RequestName(caller: "ann", key: "k")
@@ -162,11 +162,11 @@ struct RedisStreamQueueTests {
     }
 
     @Test(
-        "Who left a long line and came again is there when his turn comes, though the line has passed his first place")
+        "A buyer who left and rejoined still counts as present after the old entry is trimmed")
     func comesAgain() async throws {
         try await Self.with { queue, server in
             let ann = RequestName(caller: "ann", key: "k")
-            // Of long ago: only that she was touched since makes her present.
+            // The entries are old, so only the touch makes Ann present.
             for number in ["1", "2"] {
                 try server.command("XADD", "{rsv:q:0}", "\(number)000-0", "c", "ann", "k", "k", "n", number)
             }
@@ -182,7 +182,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("What somebody else has written into the stream stops nobody")
+    @Test("Reads skip entries that another program has written to the stream")
     func foreignEntries() async throws {
         try await Self.with { queue, server in
             let many = Array(repeating: "x", count: 3_000)
@@ -195,13 +195,13 @@ struct RedisStreamQueueTests {
                 let entries = try await queue.read(0, after: .start, limit: limit, wait: .seconds(1))
                 #expect(entries.first?.request == Self.names(0..<1).first)
             }
-            // The last one is told with where the stream ends.
+            // The reply that gives the stream's last position includes the last entry.
             _ = try server.send(["XADD", "{rsv:q:0}", "*", "long", String(repeating: "x", count: 70_000)])
             #expect(try await queue.lastPosition(of: 0) != nil)
         }
     }
 
-    @Test("An entry that is too large to be read is told, with what to do")
+    @Test("An entry that is too large to read causes an error that says how to delete it")
     func hugeEntry() async throws {
         try await Self.with { queue, server in
             _ = try server.send(["XADD", "{rsv:q:0}", "*", "long", String(repeating: "x", count: 2_000_000)])
@@ -218,7 +218,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("What no owner can have announced is passed over")
+    @Test("Invalid announcements are ignored")
     func foreignAnnouncements() async throws {
         try await Self.with { queue, server in
             let news = await queue.announcements(of: 0)
@@ -234,7 +234,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Announcements reach everybody, also after the server was away")
+    @Test("Announcements reach subscribers, also after a server restart")
     func announcements() async throws {
         try await Self.with { queue, server in
             var news = await queue.announcements(of: 0).makeAsyncIterator()
@@ -244,14 +244,14 @@ struct RedisStreamQueueTests {
                 }
                 let progress = QueueProgress(served: served, decided: 3, took: .milliseconds(5))
                 try await queue.announce(progress, of: 0)
-                // Before the server goes: it answers whoever publishes first, and those who listen afterwards.
+                // Receive it before the restart, because the server replies to the publisher first.
                 #expect(await news.next() == progress)
                 if served == 1 { try await RedisTestServer.blocking { try server.restartEmpty() } }
             }
         }
     }
 
-    @Test("After a restart with its data everything is there; without, everything may be appended anew")
+    @Test("Entries survive a restart with persistence, and the queue accepts new ones after a restart without it")
     func restarts() async throws {
         var options = RedisTestServer.Options()
         options.isPersistent = true
@@ -259,10 +259,10 @@ struct RedisStreamQueueTests {
             try await queue.append(Self.names(0..<3), to: 0)
             let before = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
             try await RedisTestServer.blocking { try server.restart() }
-            try await waitUntil("it is back") { (try? await queue.lastPosition(of: 0)) != nil }
+            try await waitUntil("the server is back") { (try? await queue.lastPosition(of: 0)) != nil }
             #expect(try await queue.read(0, after: .start, limit: 10, wait: .seconds(1)) == before)
             try await RedisTestServer.blocking { try server.restartEmpty() }
-            try await waitUntil("it is back") {
+            try await waitUntil("the server is back") {
                 do {
                     return try await queue.lastPosition(of: 0) == nil
                 } catch {
@@ -275,7 +275,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Closing ends who reads and who listens; later calls say so")
+    @Test("Closing the queue ends reads and subscriptions, and later calls fail with `closed`")
     func closing() async throws {
         try await Self.with { queue, server in
             let reader = Task { try await queue.read(0, after: .start, limit: 10, wait: .seconds(60)) }
@@ -298,7 +298,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("A reader whose task is cancelled ends at once, and the next one reads")
+    @Test("A cancelled read ends at once, and the next read works")
     func cancelling() async throws {
         try await Self.with { queue, server in
             let reader = Task { try await queue.read(0, after: .start, limit: 10, wait: .seconds(60)) }
@@ -313,7 +313,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("A missing permission is named, and no secret is")
+    @Test("An error names the missing permission, and never the password")
     func permissions() async throws {
         var options = RedisTestServer.Options()
         options.users = ["worker on >s3cret ~* &* -@all +hello +auth +client +ping +xread +time"]
@@ -331,7 +331,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("A server that is too old is named as what it is")
+    @Test("The error for a server that is too old names the required version")
     func oldServer() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["rename-command ZMSCORE \"\""]
@@ -355,7 +355,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("What cannot work is refused at once", arguments: ["", "http://127.0.0.1:1", "redis://user:s3cret@:1"])
+    @Test("An invalid URL is refused at once", arguments: ["", "http://127.0.0.1:1", "redis://user:s3cret@:1"])
     func badURLs(url: String) throws {
         do throws(QueueError) {
             _ = try RedisStreamQueue(url)
@@ -366,7 +366,7 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("A server that is away is unavailable, and nobody hangs")
+    @Test("Calls to a paused server fail as unavailable instead of hanging")
     func awayInRealTime() async throws {
         try await Self.with(timeout: .milliseconds(300)) { queue, server in
             try await queue.append(Self.names(0..<1), to: 0)
@@ -378,11 +378,11 @@ struct RedisStreamQueueTests {
                 ($0 as? QueueError)?.code == .unavailable
             }
             try server.resume()
-            try await waitUntil("it is back") { (try? await queue.lastPosition(of: 0)) != nil }
+            try await waitUntil("the server is back") { (try? await queue.lastPosition(of: 0)) != nil }
         }
     }
 
-    @Test("The graveyard keeps the request and the reason")
+    @Test("`bury` stores the request and the reason in the dead-letter stream")
     func burying() async throws {
         try await Self.with { queue, server in
             try await queue.bury(RequestName(caller: "ann", key: "k"), of: 0, reason: "Why not.")
@@ -393,7 +393,7 @@ struct RedisStreamQueueTests {
 }
 
 extension RedisStreamQueue {
-    /// As the first of their names.
+    /// Appends each request with the number 1.
     func append(_ names: [RequestName], to partition: Int) async throws(QueueError) {
         try await append(names.map { WaitingRequest(name: $0, number: 1) }, to: partition)
     }

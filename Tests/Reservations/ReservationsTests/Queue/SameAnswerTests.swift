@@ -3,11 +3,11 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("A line answers as every other strategy does", .timeLimit(.minutes(2)))
+@Suite("A waiting line gives the same answers as the other strategies", .timeLimit(.minutes(2)))
 struct SameAnswerTests {
     private let seats = (1...3).map { Bucket.seat("hall", "A\($0)") }
 
-    @Test("A buyer's own seat is no alternative, however the decision is asked for")
+    @Test("A seat in the buyer's own cart is never offered as an alternative, however the decision is fetched")
     func alternatives() async throws {
         let gate = Gate()
         defer { gate.open() }
@@ -17,7 +17,7 @@ struct SameAnswerTests {
             _ = try await rig.service.submit([Line(seats[0])], for: "bob", key: "k")
             guard case .queued(let sent) = try await rig.service.submit(cart, for: "ann", key: "k"),
                 case .waiting(let found) = try await rig.service.ticket("k", for: "ann")
-            else { throw TestSupportError("Ann does not wait.") }
+            else { throw TestSupportError("Ann is not waiting.") }
             gate.open()
             let refusal = ReservationError.Code.seatUnavailable(
                 conflicts: [seats[0]], yours: [], alternatives: [seats[2]])
@@ -43,7 +43,7 @@ struct SameAnswerTests {
         }
     }
 
-    @Test("Behind a strategy that wraps the line, a request that is withdrawn is known to have had no effect")
+    @Test("A withdrawn request is reported as cancelled, even through a strategy that wraps the line")
     func wrapped() async throws {
         let gate = Gate()
         defer { gate.open() }

@@ -1,7 +1,7 @@
 import Reservations
 import Testing
 
-@Suite("How fast a line moves")
+@Suite("Estimating how fast a line moves")
 struct ServiceRateTests {
     private func rate(_ batches: Int, decided: Int, took: Duration, isLoaded: Bool) -> ServiceRate {
         var rate = ServiceRate()
@@ -9,7 +9,7 @@ struct ServiceRateTests {
         return rate
     }
 
-    @Test("Nothing is said before twenty batches; then a range that grows with the position")
+    @Test("There is no estimate before twenty batches, and then it is a range that grows with the position")
     func estimates() throws {
         #expect(rate(19, decided: 1, took: .milliseconds(10), isLoaded: false).estimate(position: 1) == nil)
         let known = rate(20, decided: 10, took: .milliseconds(100), isLoaded: true)
@@ -20,20 +20,20 @@ struct ServiceRateTests {
         #expect(far.upperBound >= far.lowerBound)
     }
 
-    @Test("In a rush a few batches are enough, for they serve hundreds, who would have waited without an estimate")
+    @Test("In a rush, a few large batches are enough for an estimate")
     func rush() throws {
         #expect(rate(2, decided: 250, took: .milliseconds(500), isLoaded: true).estimate(position: 1) == nil)
         var rate = ServiceRate()
-        // The first one is slow: its statements are new to the database.
+        // The first batch is slow, because the database has not prepared its statements yet.
         for took in [Duration.milliseconds(800), .milliseconds(200), .milliseconds(200), .milliseconds(200)] {
             rate.note(decided: 100, took: took, isLoaded: true)
         }
         let estimate = try #require(rate.estimate(position: 1_000))
         #expect(estimate.lowerBound > .milliseconds(3_499) && estimate.lowerBound < .milliseconds(3_501))
-        #expect(rate.serviceTime == nil, "Nobody is refused for so little.")
+        #expect(rate.serviceTime == nil, "Four batches must not be enough to refuse requests.")
     }
 
-    @Test("From lone requests nothing is concluded about a rush: they pay for a transaction each")
+    @Test("The service time ignores single requests, because each pays for a whole transaction")
     func loneRequests() {
         #expect(rate(100, decided: 1, took: .milliseconds(30), isLoaded: false).serviceTime == nil)
         var rate = rate(100, decided: 1, took: .milliseconds(30), isLoaded: false)
@@ -41,7 +41,7 @@ struct ServiceRateTests {
         #expect(rate.serviceTime == .microseconds(500))
     }
 
-    @Test("What cannot be is not counted")
+    @Test("Impossible counts and durations are ignored")
     func nonsense() {
         #expect(rate(30, decided: 0, took: .seconds(1), isLoaded: true).serviceTime == nil)
         #expect(rate(30, decided: 5, took: .zero, isLoaded: true).serviceTime == nil)

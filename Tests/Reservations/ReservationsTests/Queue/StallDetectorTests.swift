@@ -1,9 +1,9 @@
 import Reservations
 import Testing
 
-@Suite("Waiting lines that stand still")
+@Suite("Detecting stalled waiting lines")
 struct StallDetectorTests {
-    @Test("A line in which somebody waits and nobody is served is told of, again and again")
+    @Test("A line that has waiting requests but serves none is reported repeatedly")
     func tells() {
         let start = ContinuousClock.now
         var detector = StallDetector(patience: .seconds(30))
@@ -13,7 +13,7 @@ struct StallDetectorTests {
         ]
         let isPossible = detector.isPossible(lags)
         #expect(isPossible)
-        // The second one moves, and in the third nobody waits.
+        // The second line moves, and the third is empty.
         let look = { (clock: inout StallDetector, second: Int64) in
             clock.note(served: [7, second, 9], lags, at: start + .seconds(second))
         }
@@ -24,6 +24,6 @@ struct StallDetectorTests {
             LineLag(waiting: 9, oldest: .seconds(29)), LineLag(waiting: 0, oldest: nil),
         ])
         let later = look(&detector, 70)
-        #expect(!isStill && later == [], "It begins anew.")
+        #expect(!isStill && later == [], "The detector starts over.")
     }
 }

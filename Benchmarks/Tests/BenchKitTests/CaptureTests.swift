@@ -5,7 +5,7 @@ import Testing
 @Suite struct CaptureTests {
     private static let owner = String(repeating: "0f", count: 20)
 
-    @Test func `a line of MONITOR is read with everything that it escapes`() throws {
+    @Test func `a MONITOR line is parsed with all its escape sequences`() throws {
         let line = try #require(MonitorLine(#"1700000000.1 [0 127.0.0.1:5] "SET" "a \"b\" \\" "\x00\n" """#))
         #expect(line.arguments == ["SET", "a \"b\" \\", "\0\n", ""])
         #expect(!line.isFromScript)
@@ -13,7 +13,7 @@ import Testing
         #expect(MonitorLine("OK") == nil)
     }
 
-    @Test func `what was seen becomes a template, and the template says the same again`() throws {
+    @Test func `a template made from captured commands reproduces those commands`() throws {
         let digests = [String(repeating: "a", count: 40), String(repeating: "b", count: 40)]
         let seen = [
             ["EVALSHA", digests[0], "2", "seat", "{seat}:fence", Self.owner, "10000"],
@@ -39,7 +39,9 @@ import Testing
         #expect(commands.acquire.filled(name: "x", owner: "y").suffix(2) == ["x", "y"])
     }
 
-    @Test func `a token that is proposed is another one each time, and the server's run id is no owner`() throws {
+    @Test func `a proposed token becomes a placeholder, and the server's run id is not taken for the owner value`()
+        throws
+    {
         let (digest, runID) = (String(repeating: "a", count: 40), String(repeating: "c", count: 40))
         let acquire = { (owner: String, token: String) in
             ["EVALSHA", digest, "2", "seat", "lanes", owner, token, "10000", runID]
@@ -49,7 +51,7 @@ import Testing
         #expect(commands.acquire.filled(name: "seat", owner: "y", token: "7") == acquire("y", "7"))
     }
 
-    @Test func `more commands than a lock needs are not measured as if they were two`() {
+    @Test func `a capture is refused unless it has exactly two commands that share an owner value`() {
         #expect(throws: BenchmarkError.self) { try CommandCapture.commands(in: [["PING"]], name: "seat") }
         #expect(throws: BenchmarkError.self) {
             try CommandCapture.commands(in: [["SET", "seat", "a"], ["DEL", "seat"]], name: "seat")
@@ -64,7 +66,7 @@ import Testing
         #expect(throws: BenchmarkError.self) { try CommandCapture.commands(in: seen, name: "seat") }
     }
 
-    @Test func `a lock that took more commands than two is watched again, but not for ever`() async throws {
+    @Test func `a failed capture is repeated, up to the limit of attempts`() async throws {
         var rounds = 0
         func capture(failures: Int) async throws -> [LockCommands] {
             rounds += 1

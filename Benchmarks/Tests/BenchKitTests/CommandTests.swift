@@ -6,7 +6,7 @@ import Testing
 @testable import BenchKit
 
 @Suite struct CommandTests {
-    @Test func `without arguments everything but the curves is run, at length`() throws {
+    @Test func `without arguments, the default lock workloads run with five rounds of two seconds`() throws {
         let command = try BenchCommand.parse([])
         #expect(command.options == RunOptions(rounds: 5, seconds: 2))
         let names = Workload.selected(command.only).map(\.name)
@@ -14,7 +14,7 @@ import Testing
         #expect(!names.contains("scale") && !names.contains("reservations"))
     }
 
-    @Test func `what is asked for is run, and no more servers than it needs`() throws {
+    @Test func `the options select the workloads, the rounds and the number of servers`() throws {
         let command = try BenchCommand.parse(["--quick", "--only", "a", "--only", "b", "--rounds", "3"])
         #expect(command.options.isQuick && command.options.rounds == 3)
         #expect(Workload.selected(command.only).map(\.nodes) == [1, 1])
@@ -47,14 +47,14 @@ import Testing
             ),
             (["--node", "redis://127.0.0.1", "--node", "redis://:p@192.0.2.1"], "The password for 192.0.2.1"),
         ])
-    func `what cannot work is refused before anything is measured`(arguments: [String], hint: String) throws {
+    func `invalid arguments are refused before anything is measured`(arguments: [String], hint: String) throws {
         // The parser's error type is not public.
         let error = try #require(throws: (any Error).self) { try BenchCommand.parse(arguments) }
         #expect(BenchCommand.exitCode(for: error) == .validationFailure)
         #expect(BenchCommand.message(for: error).contains(hint), "\(BenchCommand.message(for: error))")
     }
 
-    @Test func `a file that was written before is still there when the arguments have been checked`() async throws {
+    @Test func `validating the arguments neither changes nor creates an output file`() async throws {
         try await withTemporaryDirectory { folder in
             let path = "\(folder)/run.json"
             try "earlier".write(toFile: path, atomically: true, encoding: .utf8)
@@ -64,7 +64,7 @@ import Testing
         }
     }
 
-    @Test func `a pipe and a link are written into, and a file is replaced`() async throws {
+    @Test func `a report is written through a pipe or a link, and a dangling link is refused`() async throws {
         try await withTemporaryDirectory { folder in
             let (file, link, pipe) = ("\(folder)/run.json", "\(folder)/latest.json", "\(folder)/pipe")
             try "earlier, and longer".write(toFile: file, atomically: true, encoding: .utf8)
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test func `a report on a stream that goes to a file comes behind what is there`() async throws {
+    @Test func `a report to a stream that is redirected to a file is appended to that file`() async throws {
         try await withTemporaryDirectory { folder in
             let file = "\(folder)/results"
             try "earlier;".write(toFile: file, atomically: true, encoding: .utf8)
@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func `the script knows the same workloads, so that it can refuse others before it builds`() throws {
+    @Test func `scripts/bench lists the same workloads as the harness`() throws {
         let root = (1...4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
         let script = try String(contentsOf: root.appendingPathComponent("scripts/bench"), encoding: .utf8)
         let list = try #require(script.firstMatch(of: /\nworkloads=\(([^)]*)\)\nformer_names=\(([^)]*)\)/))
@@ -103,7 +103,7 @@ import Testing
         #expect(names.map(String.init).sorted() == BenchCommand.workloads.sorted())
     }
 
-    @Test func `the headline has three round trips, unless others are asked for or servers are given`() throws {
+    @Test func `one-task runs with three round trips, unless --round-trip or --node is given`() throws {
         let delays = { (arguments: [String]) in
             let command = try BenchCommand.parse(arguments + ["--only", "one-task", "--only", "renewal"])
             return Workload.selected(command.only).map { command.delays(of: $0).map { $0 / .microseconds(1) } }
@@ -114,7 +114,7 @@ import Testing
         #expect(try delays(["--node", "redis://127.0.0.1:1"]) == [[0], [0]])
     }
 
-    @Test func `the command in a report measures the same again, and names no server`() throws {
+    @Test func `the command in a report repeats the run, and names no server`() throws {
         let first = try BenchCommand.parse(["--only", "contention", "--round-trip", "0.3ms", "--seconds", "1.5"])
         #expect(first.commandLine == "scripts/bench --only contention --round-trip 300us --rounds 5 --seconds 1.5")
         let again = try BenchCommand.parse(first.commandLine.split(separator: " ").dropFirst().map(String.init))
@@ -131,7 +131,7 @@ import Testing
         #expect(Workload.selected(["one-task", "a"]).map(\.name) == ["one-task"])
     }
 
-    @Test func `each worker has names of its own, and every name is somebody's`() {
+    @Test func `the scale workload assigns each name to exactly one worker`() {
         let names = (0..<64).map { worker in
             Set((0..<10).map { ScaleWorkload.name(of: worker, in: $0, workers: 64, names: 100) })
         }
@@ -139,7 +139,9 @@ import Testing
         #expect(names.reduce(into: Set<Int>()) { $0.formUnion($1) } == Set(0..<100))
     }
 
-    @Test func `a password goes to another machine only where that is allowed, and to this one always`() throws {
+    @Test func `a password is accepted for a local server, and for a remote one with --unsafe-plaintext-password`()
+        throws
+    {
         let allowed = try BenchCommand.parse(["--node", "redis://:p@example", "--unsafe-plaintext-password"])
         #expect(allowed.nodes == ["redis://:p@example"])
         for node in ["redis://:p@localhost", "redis://:p@127.0.0.1:1", "redis://:p@[::1]:1", "unix://:p@/socket"] {
@@ -147,14 +149,14 @@ import Testing
         }
     }
 
-    @Test func `a URL that is refused is not quoted with its password`() {
+    @Test func `the error for an invalid URL does not contain its password`() {
         for url in ["rediss://:secret@example", "redis://:secret@", "redis://:secret@example/x"] {
             let error = #expect(throws: BenchmarkError.self) { try Endpoint(url) }
             #expect(error?.description.contains("secret") == false)
         }
     }
 
-    @Test func `a server is named by its URL`() throws {
+    @Test func `an endpoint is parsed from its URL`() throws {
         let full = try Endpoint("redis://user:secret@example:1234/3")
         #expect((full.host, full.port) == ("example", 1234))
         #expect((full.user, full.password, full.database) == ("user", "secret", 3))

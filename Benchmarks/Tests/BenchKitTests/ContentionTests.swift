@@ -8,7 +8,7 @@ import Testing
         Hold(token: token, worker: worker, began: began, ended: ended)
     }
 
-    @Test func `only another owner is a change, of the task or of the process`() throws {
+    @Test func `a history counts a change only when the lock passes to another task or process`() throws {
         // Workers 0 and 1 are in one process, and 2 and 3 in another. The holds are unordered, as they are in real
         // runs.
         let history = try HoldHistory(
@@ -24,7 +24,7 @@ import Testing
         #expect(history.leastShare(processes: 3) == 0)
     }
 
-    @Test func `a task that keeps taking the name again is far from the ideal, however fast it is`() throws {
+    @Test func `a task that keeps reacquiring the name gets a low share of the ideal, however fast it is`() throws {
         // Both histories have 500 holds of 2 ms in a second.
         let histories = try [250, 1].map { (inARow: Int64) in
             let holds = (0..<500).map { (turn: Int64) in
@@ -41,7 +41,7 @@ import Testing
         #expect(line.contains("\"share_of_ideal_min\":0.002") && line.contains("\"share_of_ideal_max\":0.998"))
     }
 
-    @Test func `a far process that starves shows in the share, in the longest wait, and in its own speed`() throws {
+    @Test func `a starving far process shows in the least share, the longest wait and its own rate`() throws {
         // In one second, processes 0 and 1 get four holds each. Processes 2 and 3 ask at the start, and get one each.
         let starving = zip(Int64(0)..., [0, 1, 0, 1, 0, 1, 0, 1, 2, 3]).map { (turn: Int64, worker: Int64) in
             let began = UInt64(turn) * 100_000_000
@@ -76,7 +76,7 @@ import Testing
         #expect(history.mostHoldsInAWait == 2)
     }
 
-    @Test func `renewals of the holders are not taken for acquires of those who wait`() {
+    @Test func `the holders' renewals are not counted as acquires of the waiters`() {
         var delta = ServerDelta()
         delta.calls = ["evalsha": 125, "pexpire": 100, "client|caching": 100, "pttl": 125]
         #expect(
@@ -85,7 +85,7 @@ import Testing
         #expect(CrowdWorkload.commands(in: ServerDelta(), seconds: 2) == ["commands": 0])
     }
 
-    @Test func `two holders at once, a token that comes twice and one that comes late end the run`() {
+    @Test func `a history with overlapping holds, a repeated token or a smaller token is refused`() {
         let first = Self.hold(7, 0, 0, 10)
         for second in [Self.hold(8, 1, 9, 20), Self.hold(7, 1, 10, 20), Self.hold(6, 1, 10, 20)] {
             #expect(throws: BenchmarkError.self) { try HoldHistory([first, second], workersPerProcess: 1) }
@@ -93,13 +93,13 @@ import Testing
         #expect(throws: Never.self) { try HoldHistory([first, Self.hold(8, 1, 10, 20)], workersPerProcess: 1) }
     }
 
-    @Test func `nothing held is no division by nought`() throws {
+    @Test func `an empty history gives zeros instead of dividing by zero`() throws {
         let history = try HoldHistory([], workersPerProcess: 4)
         #expect(history.count == 0 && history.seconds == 0)
         #expect(history.changesPerSecond.worker == 0 && history.leastShare(processes: 8) == 0)
     }
 
-    @Test func `a server that others use never comes to rest, and that ends the workload`() async throws {
+    @Test func `the many-waiters workload fails if the server never goes idle`() async throws {
         var stats = ServerStats()
         stats.trackedKeys = 10
         await #expect(throws: BenchmarkError.self) {
@@ -117,7 +117,7 @@ import Testing
         #expect(looks == 2)
     }
 
-    @Test func `a role survives the command line`() throws {
+    @Test func `a role is unchanged after encoding it as arguments and decoding it`() throws {
         let contest = Contest(name: "n", firstWorker: 4, workers: 2, hold: .milliseconds(2))
         let roles: [ContenderRole] = [
             .contest(contest, urls: ["redis://a", "redis://b"], isPrivate: true), .wait(url: "redis://a"),

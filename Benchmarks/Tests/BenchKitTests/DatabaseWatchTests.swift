@@ -27,7 +27,7 @@ import Testing
         END $$
         """
 
-    @Test func `who waits for a lock is seen, and that his connection is in use`() async throws {
+    @Test func `the database watch records lock waits and busy connections`() async throws {
         try await PostgreSQLTestCluster.with { cluster in
             let watch = try DatabaseWatch(cluster)
             let arguments = ["-Xq", "-c", "SET statement_timeout = '60s'", "-c", Self.contend, cluster.url]
@@ -40,13 +40,13 @@ import Testing
         }
     }
 
-    @Test func `connections in use on average, times the seconds, is for how long they were`() {
+    @Test func `the database's time is the mean number of connections times the duration`() {
         let time = DatabaseTime(looks: "3|1\n1|0\n", seconds: 0.5)
         #expect(time == DatabaseTime(microseconds: 1_000_000, waiting: 250_000))
         #expect(DatabaseTime(looks: "ERROR\n", seconds: 1) == nil)
     }
 
-    @Test func `a row has what a request took, and nothing when a round was not looked at`() throws {
+    @Test func `a row has the database's time per request, unless a round was not sampled`() throws {
         var tally = Tally()
         tally.succeeded(after: .milliseconds(1))
         tally.refused("out-of-stock", after: .milliseconds(1))

@@ -9,7 +9,7 @@ import Testing
 
 /// Tests runs on servers that the harness has not started, where its actions are restricted.
 @Suite(.timeLimit(.minutes(5))) struct GivenServerTests {
-    @Test func `what was measured is written, though another file cannot be`() async throws {
+    @Test func `the Markdown report is written even if the JSON file cannot be`() async throws {
         var options = RedisTestServer.Options()
         options.users = ["bench on >secret ~* &* +@all -scan"]
         try await RedisTestServer.with(options) { server in
@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    @Test func `the record of a restart is neither written nor changed on servers that a fleet may use`() async throws {
+    @Test func `the harness neither writes nor changes the restart record on servers from --node`() async throws {
         let own = try await Servers.start(3)
         defer { own.cleanUp() }
         // Simulate a durable server that has restarted. The fleet's clients know that it may vote, but ours does not.
@@ -61,14 +61,14 @@ import Testing
         }
     }
 
-    @Test func `a server that nobody else uses is not shared`() async throws {
+    @Test func `an idle server from --node is not reported as shared`() async throws {
         let own = try await Servers.start(1)
         defer { own.cleanUp() }
         let given = try Servers.given(own.endpoints.map(\.url))
         #expect(try await given.company() == Servers.Company())
     }
 
-    @Test func `who reads and writes ordinary keys is not taken for the library's reads`() async throws {
+    @Test func `another client's ordinary commands are not counted as the contender's reads`() async throws {
         let own = try await Servers.start(1)
         defer { own.cleanUp() }
         let somebody = try RawConnection(own.endpoints[0])
@@ -96,7 +96,7 @@ import Testing
         #expect(row.readsPerOp == nil && row.commandsPerOp == 2)
     }
 
-    @Test func `a server on which somebody locks is shared, unless it is our own`() async throws {
+    @Test func `a server on which another client locks is reported as shared, unless it is private`() async throws {
         let own = try await Servers.start(1)
         defer { own.cleanUp() }
         let given = try Servers.given(own.endpoints.map(\.url))

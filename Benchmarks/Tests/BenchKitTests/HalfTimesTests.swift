@@ -10,7 +10,7 @@ import Testing
         try await HalfTimes(of: commands, on: servers.endpoints, depth: 64, rounds: 1, prefix: "half:")
     }
 
-    @Test func `both halves are seen, and every lock is given back`() async throws {
+    @Test func `the server's times for acquire and release are measured, and every lock is released`() async throws {
         let servers = try await Servers.start(3)
         defer { servers.cleanUp() }
         try await OpenedLibrary.with(servers) { library in
@@ -23,7 +23,7 @@ import Testing
         }
     }
 
-    @Test func `a lock that was refused is no figure`() async throws {
+    @Test func `measuring acquire and release times fails if a lock is refused`() async throws {
         let servers = try await Servers.start(1)
         defer { servers.cleanUp() }
         try await OpenedLibrary.with(servers) { library in
@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test func `a row tells them apart, in its table and its JSON`() throws {
+    @Test func `a row has separate acquire and release times in its table and its JSON`() throws {
         var row = ResultRow(workload: "a", impl: "raw", nodes: 1, workers: 1)
         row.halves = HalfTimes(acquire: 20.25, release: 4.5)
         let cells = ResultTable(rows: [row]).table.cells

@@ -3,7 +3,7 @@ import Testing
 
 /// Tests the harness as a program that is killed during a run.
 @Suite struct InterruptionTests {
-    @Test func `what it has started and written goes with it`() async throws {
+    @Test func `killing the harness ends its child processes and removes its files`() async throws {
         try await RedisTestServer.with { server in
             try await withTemporaryDirectory { folder in
                 let program = try SupervisedProcess.sibling("redis-locks-bench")

@@ -35,7 +35,7 @@ import Testing
             .matches(of: /[ \n](claim|expire|resolve)(?:_batch)?\(/).map { String($0.1) }
     }
 
-    @Test func `a refusal by pgbench is what the library does, and changes nothing`() async throws {
+    @Test func `a sold-out claim by pgbench makes the same calls as the library, and changes nothing`() async throws {
         try await Self.with { cluster, store, pgbench in
             let item = Bucket.counted("gone")
             try await ReservationStage.stock([item: 1], in: store)
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func `pgbench's guests get every stay, and give it back`() async throws {
+    @Test func `pgbench holds and cancels every stay`() async throws {
         try await Self.with { _, store, pgbench in
             let nights = ["room 0", "room 1"].flatMap { room in
                 (1...30).map { Bucket.night(room, "2027-06-\($0 < 10 ? "0" : "")\($0)") }
@@ -83,7 +83,9 @@ import Testing
         }
     }
 
-    @Test func `of pgbench's holds some are sold, some given back and some left`() async throws {
+    @Test func `pgbench's lifecycle confirms about 40 percent of its holds, and leaves about 30 percent held`()
+        async throws
+    {
         try await Self.with { cluster, store, pgbench in
             let items = (1...10).map { Bucket.counted("bench \($0)") }
             try await ReservationStage.stock(Dictionary(uniqueKeysWithValues: items.map { ($0, 1_000) }), in: store)

@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test func `behind a relay, half of the processes are further away still`() async throws {
+    @Test func `with --round-trip, the far half of the contending processes gets a further delay`() async throws {
         let rows = try await Self.rows(["--only", "contention", "--round-trip", "1ms"])
         #expect(rows.map { $0["workers"] as? Int } == [2, 8, 2, 8])
         #expect(rows.allSatisfy { $0["round_trip_us"] as? Double ?? 0 > 1000 && $0["ops_per_s"] as? Double ?? 0 > 0 })

@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test func `with several nodes every node is asked, in batches too`() async throws {
+    @Test func `the raw loop sends every batch to all nodes`() async throws {
         let servers = try await Servers.start(3)
         defer { servers.cleanUp() }
         try await OpenedLibrary.with(servers) { library in
@@ -101,7 +101,8 @@ import Testing
         }
     }
 
-    @Test func `a majority is enough, and what the others answer later is counted`() async throws {
+    @Test func `the raw loop continues after a majority has answered, and still counts the late answers`() async throws
+    {
         let servers = try await Servers.start(3)
         defer { servers.cleanUp() }
         let contender = try Self.majority(servers, pairs: 3)
@@ -122,7 +123,7 @@ import Testing
         #expect(next.operations == 3 && next.errors == 0)
     }
 
-    @Test func `a node that answers nothing gets only so many requests`() async throws {
+    @Test func `the raw loop stops sending and fails when a silent node falls too far behind`() async throws {
         let servers = try await Servers.start(3)
         defer { servers.cleanUp() }
         let contender = try Self.majority(servers, pairs: 1000)
@@ -131,7 +132,7 @@ import Testing
         #expect(try Self.releases(RawConnection(servers.endpoints[0])) == 4)
     }
 
-    @Test func `a lock that somebody else holds is counted as an error, not as a pair that was quick`() async throws {
+    @Test func `the raw loop counts a lock that is held elsewhere as an error`() async throws {
         let servers = try await Servers.start(1)
         defer { servers.cleanUp() }
         try await OpenedLibrary.with(servers) { library in
@@ -145,7 +146,7 @@ import Testing
         }
     }
 
-    @Test func `one half takes what the other releases`() async throws {
+    @Test func `a release-only loop releases the locks of an acquire-only loop`() async throws {
         let servers = try await Servers.start(1)
         defer { servers.cleanUp() }
         let commands = try LockWorkload.plainCommands(on: servers.endpoints)
@@ -159,7 +160,7 @@ import Testing
         #expect(try Self.value("seat:19", on: servers).isEmpty)
     }
 
-    @Test func `a server that stands still ends the run, whoever waits for its answer`() async throws {
+    @Test func `the raw loop and a query both time out on a stopped server`() async throws {
         let servers = try await Servers.start(1)
         defer { servers.cleanUp() }
         let (nodes, patience) = (servers.endpoints, Duration.milliseconds(100))
@@ -174,7 +175,7 @@ import Testing
         #expect(error?.description.contains("did not answer PING: no answer in time") == true)
     }
 
-    @Test func `a server that is not there is named, and one that hangs up ends the run`() async throws {
+    @Test func `connecting to a closed port fails, and the raw loop fails when its server disconnects`() async throws {
         #expect(throws: BenchmarkError.self) { try RawConnection(Endpoint("redis://127.0.0.1:1")) }
         let servers = try await Servers.start(1)
         let contender = try Self.contender(

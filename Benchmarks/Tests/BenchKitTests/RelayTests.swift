@@ -17,7 +17,7 @@ import Testing
         }
     }
 
-    @Test func `no answer comes before the delay is over`() async throws {
+    @Test func `a round trip through the relay takes at least the added delay`() async throws {
         try await Self.with(adding: .milliseconds(4)) { _, relayed in
             // A lower bound, which holds however slow the machine is.
             let roundTrip = try await RoundTrip(to: .given([relayed[0].url]))
@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    @Test func `more than a socket holds arrives whole, and at the right server`() async throws {
+    @Test func `the relay delivers a value larger than a socket buffer intact to the right server`() async throws {
         try await Self.with { servers, relayed in
             let value = (0..<1_000_000).map { "\($0)" }.joined(separator: ",")
             let connection = try RawConnection(relayed[1])
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func `a server that is stopped keeps nobody from the other one`() async throws {
+    @Test func `a stopped server does not block the relay for another server`() async throws {
         try await Self.with { servers, relayed in
             let stuck = try RawConnection(relayed[0], patience: .milliseconds(100))
             try servers.pause(0)
@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test func `when one side hangs up, the other gets its last words and is hung up on`() async throws {
+    @Test func `when one side closes, the relay delivers its last bytes and closes the other side`() async throws {
         try await Self.with { servers, relayed in
             let connection = try RawConnection(relayed[0])
             #expect(try connection.query(["QUIT"]) == "OK")

@@ -6,7 +6,9 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct ReleasedBenchTests {
     @Test(arguments: ["redis-locks-bench", "redis-locks-counters"])
-    func `what the released script passed on is still taken`(program: String) async throws {
+    func `the programs still accept the arguments that the released scripts/bench passed on`(program: String)
+        async throws
+    {
         let process = try SupervisedProcess(SupervisedProcess.sibling(program), ["--experimental-dump-help"])
         defer { process.close() }
         try #require(try await process.waitForExit() == 0)

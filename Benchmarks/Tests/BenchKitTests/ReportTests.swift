@@ -60,7 +60,7 @@ import Testing
             try report.jsonLines().contains(#""command":"bench""#) && report.jsonLines().contains(#""commit":"abc""#))
     }
 
-    @Test func `the summary has strategies down and stores across, and no baseline`() {
+    @Test func `the summary has a line per strategy and a column per store, and omits baselines`() {
         let cells = [("atomic", "postgresql", 1.0), ("queued", "postgresql", 2), ("atomic", "sqlite", 3)]
         let rows = cells.map { strategy, store, speed in
             var row = Self.row
@@ -94,7 +94,7 @@ import Testing
         #expect(Self.report.markdown.contains("## a: 1 task, one node\n\n" + table.markdown))
     }
 
-    @Test func `the page shows what it was given as text, and fetches nothing`() {
+    @Test func `the HTML report escapes its text, and loads no external resources`() {
         let page = Self.report.html(charts: [Chart(name: "a & b", svg: Data("<svg/>".utf8))])
         #expect(page.contains("library &lt;b&gt;") && !page.contains("<b>\""))
         #expect(page.contains(#"<img alt="a &amp; b" src="data:image/svg+xml;base64,PHN2Zy8+">"#))
@@ -117,7 +117,7 @@ import Testing
         #expect(page.contains("A quick run") && page.contains("2 error(s)"))
     }
 
-    @Test func `refusals are no holds, neither in the table's head nor in JSON`() throws {
+    @Test func `a row of refusals has the unit refusal in its table and its JSON`() throws {
         var row = ResultRow(workload: "w1", impl: "sqlite atomic, sold out", nodes: 1, workers: 32)
         (row.unit, row.opsPerSecond, row.ratioToRaw) = (.refusal, Spread([900]), Spread([5]))
         (row.p50, row.p99, row.p999) = (100, 200, 300)
@@ -125,14 +125,14 @@ import Testing
         #expect(try row.json().contains(#""unit":"refusal""#))
     }
 
-    @Test func `a limit of bytes has nothing to spare, and outlasts an update`() {
+    @Test func `a limit on bytes has no allowance, and is kept by an update`() {
         let limits = Thresholds(limits: ["task": ["bytes": 2048, "allocations": 9]])
             .updated(to: ["task": ["bytes": 1600, "allocations": 5]])
         #expect(limits.limits == ["task": ["bytes": 2048, "allocations": 5]])
         #expect(limits.excesses(in: ["task": ["bytes": 2049]]).count == 1)
     }
 
-    @Test func `limits are exceeded by more than their allowance, and by what has none`() {
+    @Test func `a counter is reported if it exceeds its limit plus allowance, or has no limit`() {
         let limits = Thresholds(limits: ["pair": ["allocations": 100, "writes": 2]])
         #expect(limits.excesses(in: ["pair": ["allocations": 105, "writes": 2.9]]).isEmpty)
         #expect(limits.excesses(in: ["pair": ["allocations": 106]]).map(\.counter) == ["allocations"])

@@ -20,7 +20,7 @@ import Testing
         BucketState(bucket: bucket, capacity: capacity, held: held, sold: sold, version: 1, fence: 0)
     }
 
-    @Test func `what was told and is there is no fault`() {
+    @Test func `the book finds no fault when the buyers' answers match the store`() {
         let book = Book([Self.shirt: 2])
         book.held(Self.reservation([Line(Self.shirt)]), for: [Line(Self.shirt)])
         book.held(Self.reservation([Line(Self.shirt)]), for: [Line(Self.shirt)])
@@ -29,7 +29,7 @@ import Testing
         #expect(faults.sentence == nil)
     }
 
-    @Test func `told and not there is lost, there and not told is double`() {
+    @Test func `a granted unit missing from the store is lost, and a stored unit never granted is a duplicate`() {
         let book = Book([Self.shirt: 2, Self.hat: 2])
         book.held(Self.reservation([Line(Self.shirt)]), for: [Line(Self.shirt)])
         let states = [Self.state(Self.shirt, held: 0), Self.state(Self.hat, held: 1)]
@@ -39,7 +39,7 @@ import Testing
         #expect(book.faults(beside: []).lost == 1)
     }
 
-    @Test func `two who have the last one at the same moment were oversold, whatever the store says later`() {
+    @Test func `two buyers who hold the last unit at once count as oversold, whatever the store says later`() {
         let book = Book([Self.shirt: 1])
         let first = Self.reservation([Line(Self.shirt)])
         book.held(first, for: [Line(Self.shirt)])
@@ -48,7 +48,7 @@ import Testing
         #expect(book.faults(beside: [Self.state(Self.shirt, held: 1, capacity: 1)]).oversold == 1)
     }
 
-    @Test func `one after the other is no oversell`() {
+    @Test func `successive holds of the same unit do not count as oversold`() {
         let book = Book([Self.shirt: 1])
         for _ in 0..<3 {
             let reservation = Self.reservation([Line(Self.shirt)])
@@ -59,13 +59,13 @@ import Testing
         #expect(book.faults(beside: [Self.state(Self.shirt, held: 0, capacity: 1)]) == Faults())
     }
 
-    @Test func `beyond its capacity a bucket is oversold`() {
+    @Test func `a bucket with more held and sold units than its capacity counts as oversold`() {
         let book = Book([Self.shirt: 9])
         for _ in 0..<3 { book.held(Self.reservation([Line(Self.shirt)]), for: [Line(Self.shirt)]) }
         #expect(book.faults(beside: [Self.state(Self.shirt, held: 2, sold: 1)]).oversold == 1)
     }
 
-    @Test func `half a cart and the same reservation for two are faults`() {
+    @Test func `a partial cart counts as lost, and one reservation for two requests as a duplicate`() {
         let book = Book([Self.shirt: 9, Self.hat: 9])
         let id = ReservationID.make()
         book.held(Self.reservation([Line(Self.shirt)], id: id), for: [Line(Self.shirt), Line(Self.hat)])
@@ -74,7 +74,7 @@ import Testing
         #expect(faults.lost == 1 && faults.duplicates == 1)
     }
 
-    @Test func `two answers to one request are one reservation or a fault`() {
+    @Test func `two different reservations for one request count as a duplicate`() {
         let (book, first) = (Book([:]), ReservationID.make())
         book.compare(first, first)
         #expect(book.faults(beside: []).count == 0)
@@ -132,14 +132,14 @@ import Testing
 }
 
 @Suite struct SituationTests {
-    @Test func `Zipf's first is wanted twice as often as his second; without an exponent all are alike`() {
+    @Test func `with exponent 1 the first item is chosen twice as often as the second, and with 0 all equally`() {
         let skew = Skew(count: 2, exponent: 1)
         #expect(skew.index(at: 0.66) == 0 && skew.index(at: 0.67) == 1 && skew.index(at: 0.999) == 1)
         let even = Skew(count: 4, exponent: 0)
         #expect([0.0, 0.25, 0.5, 0.75].map(even.index) == [0, 1, 2, 3])
     }
 
-    @Test func `the first free seats are side by side and in one row`() {
+    @Test func `the seat map chooses the first adjacent free seats within one row`() {
         let picture = SeatMap.Picture(seats: 8, inRow: 4)
         picture.take(1..<2)
         #expect(picture.choose(1, .bestAvailable) == 0)
@@ -150,19 +150,19 @@ import Testing
         #expect(picture.choose(2, .click) != nil)
     }
 
-    @Test func `a free seat between taken ones and the row's ends is an orphan`() {
+    @Test func `a free seat without a free neighbour in its row is an orphan`() {
         let isFree = [true, false, true, false, false, true, true, false]
         #expect(SeatMap.Picture.orphans(in: isFree, inRow: 4) == 2)
         #expect(SeatMap.Picture.orphans(in: [true, true], inRow: 1) == 2)
     }
 
-    @Test func `pgbench wants what the buyers want`() {
+    @Test func `pgbench's scripts choose items and carts as the buyers do`() {
         #expect(Pgbench.Script.call(.atomic).text(.zipf(2)).contains("random_zipfian(1, :items, 2.0)"))
         let carts = Pgbench.Script.call(.atomic).text(.carts)
         #expect(carts.contains("'{1,1,1}'") && carts.contains("\\set third random(34, 50)"))
     }
 
-    @Test func `pgbench is given what the library sends, by rule`() {
+    @Test func `pgbench's script for each rule has the locking and fencing arguments of the library`() {
         #expect(Pgbench.Script.call(.atomic).text().contains("false, NULL, NULL, NULL, 'buyer"))
         #expect(Pgbench.Script.call(.pessimistic).text().contains("true, '2000ms', NULL, NULL"))
         #expect(Pgbench.Script.call(.fenced).text().contains("false, NULL, 9007199254740991, NULL"))
@@ -172,7 +172,7 @@ import Testing
 }
 
 @Suite struct WaitingRoomTests {
-    @Test func `answers are read in whatever pieces they come`() {
+    @Test func `HTTP responses are parsed however their bytes are split`() {
         let text = "HTTP/1.1 202 Accepted\r\nContent-Length: 5\r\n\r\nhelloHTTP/1.1 204 No Content\r\n\r\n"
         var reader = HTTPReader()
         for byte in text.utf8.prefix(49) { reader.feed([byte]) }
@@ -182,7 +182,7 @@ import Testing
         #expect(reader.status == 204 && reader.isComplete && reader.body.isEmpty)
     }
 
-    @Test func `a stream's chunks are put together`() {
+    @Test func `a chunked body is reassembled, and input that is not HTTP is refused`() {
         var reader = HTTPReader()
         let text = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\nabc\r\n2;x=y\r\nde\r\n0\r\n\r\n"
         for byte in text.utf8 { reader.feed([byte]) }
@@ -192,7 +192,7 @@ import Testing
         #expect(other.isBroken)
     }
 
-    @Test func `events are whole before they are told, and comments are none`() {
+    @Test func `the event reader returns only complete events, and ignores comments`() {
         var reader = EventReader()
         #expect(reader.feed(Array("event: standing\ndata: {\"a\"".utf8)).isEmpty)
         #expect(
@@ -200,7 +200,7 @@ import Testing
         #expect(reader.feed(Array("data: x\n\n".utf8)) == [.init(name: "message", data: "x")])
     }
 
-    @Test func `the lag is from the hold's time to its arrival; a refusal has none`() throws {
+    @Test func `a decision's lag runs from the hold's creation to its arrival, and a refusal has none`() throws {
         let now = try Date(
             "2027-01-02T03:04:05.250Z", strategy: Date.ISO8601FormatStyle(includingFractionalSeconds: true))
         let data = #"{"state":"held","reservation":{"id":"r","createdAt":"2027-01-02T03:04:05.000Z"}}"#
@@ -216,7 +216,7 @@ import Testing
 }
 
 @Suite struct BareSQLiteTests {
-    @Test func `the loop without the library makes holds that the store takes for its own`() async throws {
+    @Test func `the holds of the SQLite baseline pass the store's audit`() async throws {
         let seconds = 0.1
         try await withTemporaryDirectory { folder in
             let bare = try await BareSQLite(in: folder)

@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    @Test func `a round of short turns gives each the same time, and one that is slow to start all at once`()
+    @Test func `short turns give each contender equal time, and one that cannot take them runs in one piece`()
         async throws
     {
         let log = Log()
@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test func `short turns are timed without a look at the server, which counts further ones afterwards`()
+    @Test func `short turns are timed without reading the server's counters, which are read in extra turns`()
         async throws
     {
         let server = try RedisTestServer()
@@ -87,7 +87,7 @@ import Testing
     private static let expectedLooks: [Int] =
         Array(repeating: 0, count: 41) + Array(stride(from: 1, to: 2 * Rounds.countedTurns, by: 2))
 
-    @Test func `otherwise a round is one turn of each`() async throws {
+    @Test func `without short turns, each contender runs once per round`() async throws {
         let log = Log()
         let rounds = Rounds(rounds: 2, seconds: 1, watchers: [], countsReads: true)
         _ = try await rounds.run([Runner("a", log), Runner("b", log)]) { _ in }

@@ -47,7 +47,7 @@ import Testing
         #expect(classes.last == 1)
     }
 
-    @Test func `a stopped node counts in every round, not only in the middle one`() {
+    @Test func `the stopped-node ratios include every round, not only the median one`() {
         let quick = (0..<3).map { _ in
             var sample = Sample()
             sample.latencies.record(1_000_000, count: 1000)
@@ -72,7 +72,7 @@ import Testing
         #expect(delta.sent(["set"]) == 12)
     }
 
-    @Test func `another commit's plain commands are counted, and what its scripts call is not`() {
+    @Test func `another commit's direct commands are counted, but not the calls inside its scripts`() {
         let theirs = RunOptions().verbs(ofBuild: 1, ours: ["evalsha"])
         var delta = ServerDelta()
         delta.calls = ["evalsha": 200, "set": 100, "xadd": 100, "del": 100]
@@ -99,13 +99,13 @@ import Testing
             LockWorkload.ratio(of: rounds([60, 60]), toBestOf: [rounds([20, 5]), rounds([10, 15])]) == Spread([3, 4]))
     }
 
-    @Test func `who registers a name sends two commands, though scripts use the second one, too`() {
+    @Test func `a waiter's registration counts as two commands, although scripts also call PTTL`() {
         var delta = ServerDelta()
         delta.calls = ["evalsha": 100, "client|caching": 50, "pttl": 90]
         #expect(delta.sent(["evalsha", "client|caching"]) == 200)
     }
 
-    @Test func `where others use the servers, what they count is left out`() {
+    @Test func `lock commands of other clients are detected, and samples without counters merge to none`() {
         let quiet = ServerStats(info: "cmdstat_info:calls=5,usec=50\r\ncmdstat_evalsha:calls=7,usec=9\r\n")
         var later = quiet
         later.commands["info"]?.calls = 9

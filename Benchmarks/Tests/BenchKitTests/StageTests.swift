@@ -11,7 +11,8 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `nothing stays of it on a server that is not ours`(fails: Bool) async throws {
+    func `the reservation stage leaves no keys on a server from --node, even after a failure`(fails: Bool) async throws
+    {
         try await RedisTestServer.with { server in
             let names = { try server.command("KEYS", "*\(Context.mark)*").split(separator: "\n") }
             let context = Self.context(try .given([server.url]))

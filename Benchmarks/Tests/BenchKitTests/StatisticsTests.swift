@@ -3,14 +3,14 @@ import Testing
 @testable import BenchKit
 
 @Suite struct StatisticsTests {
-    @Test func `a spread names the middle and both ends`() throws {
+    @Test func `a spread has the median, the minimum and the maximum`() throws {
         let odd = try #require(Spread([3, 1, 2]))
         #expect(odd == Spread([1, 2, 3]))
         #expect((odd.min, odd.median, odd.max) == (1, 2, 3))
         #expect(Spread([4, 1, 2, 3])?.median == 2.5)
     }
 
-    @Test func `no figures have no spread`() {
+    @Test func `a spread of no values, or of a NaN, is nil`() {
         #expect(Spread([]) == nil)
         #expect(Spread([1, .nan]) == nil)
     }

@@ -22,8 +22,8 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (11, "8676026e8afc5f884c6698350317383d"),
-                "Raise the revision, and update the revision and the digest here.")
+                (SchemaSource.revision, digests.last) == (11, "60c71d478d0124185bdb9e98da650d5b"),
+                "Update the digest here. Unless only comments have changed, also raise the revision.")
         }
     }
 

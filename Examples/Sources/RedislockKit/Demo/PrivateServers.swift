@@ -42,7 +42,7 @@ package actor PrivateServers {
         while read -r word number port mode; do
             case $word in
             START)
-                # Emptied here, not by the child: who is answered must not read the last run's log.
+                # Empty the log before replying, so that the caller cannot read the last run's log.
                 : >"$folder/$number/log"
                 redis-server "$folder/$number/conf" $mode --bind 127.0.0.1 --port "$port" --dir "$folder/$number" \\
                     --daemonize no </dev/null >"$folder/$number/log" 2>&1 &

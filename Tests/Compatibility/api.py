@@ -1,8 +1,8 @@
-"""Compares a module's public API, read from its symbol graphs, with the list of what was released.
+"""Compares a module's public API, read from its symbol graphs, with the list of its released API.
 
-    api.py list GRAPH...         prints the list
-    api.py add LIST GRAPH...     adds what is new to LIST
-    api.py check LIST GRAPH...   prints what breaks a program written against LIST, and fails if anything does
+    api.py list GRAPH...         prints the current API as a list
+    api.py add LIST GRAPH...     adds the new API to LIST
+    api.py check LIST GRAPH...   prints the changes that break a program written against LIST, and fails if any exist
 """
 
 import json

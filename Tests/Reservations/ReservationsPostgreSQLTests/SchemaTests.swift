@@ -48,23 +48,23 @@ struct SchemaTests {
     }
 
     static let wrongs: [(String, String)] = [
-        ("an oversell", "UPDATE bucket SET held = held + 3 WHERE item = 'shirt'"),
-        ("selling more than there is", "UPDATE bucket SET sold = 4 WHERE item = 'shirt'"),
-        ("taking away what is promised", "UPDATE bucket SET capacity = 2 WHERE item = 'shirt'"),
-        ("less than nothing held", "UPDATE bucket SET held = -1 WHERE item = 'shirt'"),
-        ("less than nothing sold", "UPDATE bucket SET sold = sold - 2 WHERE item = 'shirt'"),
-        ("two of one seat", "UPDATE bucket SET capacity = 2 WHERE item = 'concert'"),
-        ("the same bucket twice", "INSERT INTO bucket (kind, item, capacity) VALUES ('counted', 'shirt', 1)"),
+        ("holding more than the capacity", "UPDATE bucket SET held = held + 3 WHERE item = 'shirt'"),
+        ("selling more than the capacity", "UPDATE bucket SET sold = 4 WHERE item = 'shirt'"),
+        ("lowering the capacity below the held and sold units", "UPDATE bucket SET capacity = 2 WHERE item = 'shirt'"),
+        ("a negative held count", "UPDATE bucket SET held = -1 WHERE item = 'shirt'"),
+        ("a negative sold count", "UPDATE bucket SET sold = sold - 2 WHERE item = 'shirt'"),
+        ("a seat with a capacity of 2", "UPDATE bucket SET capacity = 2 WHERE item = 'concert'"),
+        ("a duplicate bucket", "INSERT INTO bucket (kind, item, capacity) VALUES ('counted', 'shirt', 1)"),
         ("a night without a date", "INSERT INTO bucket (kind, item, capacity) VALUES ('night', 'room', 1)"),
-        ("a bucket that is gone", "DELETE FROM bucket WHERE item = 'shirt'"),
-        ("all buckets gone", "TRUNCATE bucket"),
-        ("a bucket of another name", "UPDATE bucket SET item = 'trousers' WHERE item = 'shirt'"),
-        ("a bucket of another number", "UPDATE bucket SET id = DEFAULT WHERE item = 'shirt'"),
-        ("a bucket of another kind", "UPDATE bucket SET kind = 'night', night = '2026-01-01' WHERE item = 'shirt'"),
-        ("another seat", "UPDATE bucket SET label = 'A2' WHERE item = 'concert'"),
-        ("a fence that falls", "UPDATE bucket SET fence = 6 WHERE item = 'shirt'"),
+        ("deleting a bucket", "DELETE FROM bucket WHERE item = 'shirt'"),
+        ("truncating the buckets", "TRUNCATE bucket"),
+        ("changing a bucket's item", "UPDATE bucket SET item = 'trousers' WHERE item = 'shirt'"),
+        ("changing a bucket's id", "UPDATE bucket SET id = DEFAULT WHERE item = 'shirt'"),
+        ("changing a bucket's kind", "UPDATE bucket SET kind = 'night', night = '2026-01-01' WHERE item = 'shirt'"),
+        ("changing a seat's label", "UPDATE bucket SET label = 'A2' WHERE item = 'concert'"),
+        ("lowering a fence", "UPDATE bucket SET fence = 6 WHERE item = 'shirt'"),
         (
-            "a line of no reservation",
+            "a line for a nonexistent reservation",
             """
             INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive)
             VALUES ('44444444-4444-7444-8444-444444444444', 1, 1, false)
@@ -72,8 +72,8 @@ struct SchemaTests {
         ),
         ("a seat in two lines", line(2, 1, exclusive: true)),
         ("a seat's line that is not exclusive", line(2, 1, exclusive: false)),
-        ("a line that is exclusive and not a seat's", line(3, 1, exclusive: true)),
-        ("a line of a bucket that is not there", line(77, 1, exclusive: false)),
+        ("an exclusive line for a counted bucket", line(3, 1, exclusive: true)),
+        ("a line for a nonexistent bucket", line(77, 1, exclusive: false)),
         (
             "a bucket twice in a reservation",
             """
@@ -81,80 +81,86 @@ struct SchemaTests {
             VALUES ('11111111-1111-7111-8111-111111111111', 1, 1, false)
             """
         ),
-        ("a line of nothing", line(3, 0, exclusive: false)),
-        ("another quantity afterwards", "UPDATE reservation_line SET quantity = 1 WHERE bucket_id = 1"),
-        ("another bucket afterwards", "UPDATE reservation_line SET bucket_id = 3 WHERE bucket_id = 1"),
-        ("another seat's line afterwards", "UPDATE reservation_line SET exclusive = false WHERE exclusive"),
+        ("a line with a quantity of 0", line(3, 0, exclusive: false)),
+        ("changing a line's quantity", "UPDATE reservation_line SET quantity = 1 WHERE bucket_id = 1"),
+        ("changing a line's bucket", "UPDATE reservation_line SET bucket_id = 3 WHERE bucket_id = 1"),
+        ("making a seat's line non-exclusive", "UPDATE reservation_line SET exclusive = false WHERE exclusive"),
         (
-            "a line that moves to another",
+            "moving a line to another reservation",
             "UPDATE reservation_line SET reservation_id = '33333333-3333-7333-8333-333333333333' WHERE exclusive"
         ),
-        ("a sale whose line ends", "UPDATE reservation_line SET state = 'ended' WHERE state = 'sold'"),
-        ("a hold whose line ends", "UPDATE reservation_line SET state = 'ended' WHERE exclusive"),
-        ("a hold whose line is sold", "UPDATE reservation_line SET state = 'sold' WHERE exclusive"),
-        ("a line that is gone", "DELETE FROM reservation_line WHERE exclusive"),
-        ("all lines gone", "TRUNCATE reservation_line"),
-        ("a reservation with lines that is gone", "DELETE FROM reservation WHERE holder = 'ann'"),
-        ("all reservations gone", "TRUNCATE reservation CASCADE"),
-        ("another holder", "UPDATE reservation SET holder = 'bob' WHERE holder = 'ann'"),
         (
-            "another id",
+            "ending a line of a confirmed reservation",
+            "UPDATE reservation_line SET state = 'ended' WHERE state = 'sold'"
+        ),
+        ("ending a line of a held reservation", "UPDATE reservation_line SET state = 'ended' WHERE exclusive"),
+        ("selling a line of a held reservation", "UPDATE reservation_line SET state = 'sold' WHERE exclusive"),
+        ("deleting a line", "DELETE FROM reservation_line WHERE exclusive"),
+        ("truncating the lines", "TRUNCATE reservation_line"),
+        ("deleting a reservation that has lines", "DELETE FROM reservation WHERE holder = 'ann'"),
+        ("truncating the reservations", "TRUNCATE reservation CASCADE"),
+        ("changing a reservation's holder", "UPDATE reservation SET holder = 'bob' WHERE holder = 'ann'"),
+        (
+            "changing a reservation's id",
             "UPDATE reservation SET id = '44444444-4444-7444-8444-444444444444' WHERE holder = 'cat'"
         ),
-        ("a line that comes back", "UPDATE reservation_line SET state = 'held' WHERE state = 'sold'"),
+        ("changing a sold line back to held", "UPDATE reservation_line SET state = 'held' WHERE state = 'sold'"),
         (
-            "a confirmation after a confirmation",
+            "a second confirmation in the ledger",
             """
             INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, actor)
             VALUES (1, '11111111-1111-7111-8111-111111111111', 2, 'confirm', -2, 'ann')
             """
         ),
         (
-            "a cancellation after a confirmation",
+            "a cancellation after a confirmation in the ledger",
             """
             INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, actor)
             VALUES (1, '11111111-1111-7111-8111-111111111111', 2, 'cancel', -2, 'ann')
             """
         ),
         (
-            "a kind in the wrong phase",
+            "a ledger entry whose kind does not match its phase",
             """
             INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, actor)
             VALUES (1, '22222222-2222-7222-8222-222222222222', 1, 'confirm', -2, 'ann')
             """
         ),
-        ("a ledger that is rewritten", "UPDATE ledger SET held_delta = 0"),
-        ("a ledger with a page torn out", "DELETE FROM ledger WHERE sequence = 1"),
-        ("an empty ledger", "TRUNCATE ledger"),
-        ("a sale that is cancelled", "UPDATE reservation SET state = 'cancelled' WHERE holder = 'bob'"),
+        ("updating ledger entries", "UPDATE ledger SET held_delta = 0"),
+        ("deleting a ledger entry", "DELETE FROM ledger WHERE sequence = 1"),
+        ("truncating the ledger", "TRUNCATE ledger"),
+        ("cancelling a confirmed reservation", "UPDATE reservation SET state = 'cancelled' WHERE holder = 'bob'"),
         (
-            "a sale that is a hold again",
+            "changing a confirmed reservation back to held",
             "UPDATE reservation SET state = 'held', resolved_at = NULL WHERE holder = 'bob'"
         ),
-        ("a resolution without a time", "UPDATE reservation SET state = 'confirmed' WHERE holder = 'ann'"),
+        ("confirming without a resolution time", "UPDATE reservation SET state = 'confirmed' WHERE holder = 'ann'"),
         (
-            "a hold that is returned",
+            "returning an unconfirmed hold",
             "UPDATE reservation SET state = 'returned', resolved_at = now() WHERE holder = 'ann'"
         ),
-        ("a hold beyond its deadline", "UPDATE reservation SET expires_at = hard_deadline + interval '1 s'"),
-        ("a hold that never began", "UPDATE reservation SET expires_at = '-infinity' WHERE holder = 'ann'"),
-        ("a hold without end", "UPDATE reservation SET expires_at = 'infinity', hard_deadline = 'infinity'"),
-        ("a deadline beyond all numbers", "UPDATE reservation SET hard_deadline = '294276-01-01'"),
+        ("an expiry after the hard deadline", "UPDATE reservation SET expires_at = hard_deadline + interval '1 s'"),
+        ("an expiry of -infinity", "UPDATE reservation SET expires_at = '-infinity' WHERE holder = 'ann'"),
         (
-            "an end at no time",
+            "an infinite expiry and hard deadline",
+            "UPDATE reservation SET expires_at = 'infinity', hard_deadline = 'infinity'"
+        ),
+        ("a hard deadline in the year 294276", "UPDATE reservation SET hard_deadline = '294276-01-01'"),
+        (
+            "an infinite resolution time",
             "UPDATE reservation SET resolved_at = 'infinity', state = 'cancelled' WHERE holder = 'ann'"
         ),
         (
-            "an entry at no time",
+            "a ledger entry with an infinite time",
             """
             INSERT INTO ledger (bucket_id, phase, kind, capacity_delta, actor, at) VALUES (1, 0, 'stock', 1, 'a', 'infinity')
             """
         ),
-        ("an answer to another request", "UPDATE request SET fingerprint = 'g'"),
-        ("an answer to another caller", "UPDATE request SET caller = 'bob'"),
-        ("all requests forgotten", "TRUNCATE request"),
+        ("changing a request's fingerprint", "UPDATE request SET fingerprint = 'g'"),
+        ("changing a request's caller", "UPDATE request SET caller = 'bob'"),
+        ("truncating the requests", "TRUNCATE request"),
         (
-            "an answer of nothing",
+            "a finished request without a result",
             "INSERT INTO request (caller, key, operation, fingerprint, state) VALUES ('a', 'b', 'c', 'd', 'done')"
         ),
     ]

@@ -22,67 +22,75 @@ struct WrongStatement: CustomTestStringConvertible, Sendable {
     private static let shirt = "(SELECT id FROM bucket WHERE item = 'shirt')"
 
     static let all = [
-        WrongStatement("oversell by a hold", "UPDATE bucket SET held = capacity + 1"),
-        WrongStatement("oversell by a sale", "UPDATE bucket SET sold = capacity WHERE item = 'shirt'"),
-        WrongStatement("oversell by less capacity", "UPDATE bucket SET capacity = 2 WHERE item = 'shirt'"),
-        WrongStatement("negative hold", "UPDATE bucket SET held = -1"),
-        WrongStatement("negative sale", "UPDATE bucket SET sold = -1, held = 0"),
-        WrongStatement("negative capacity", "UPDATE bucket SET capacity = -1, held = 0, sold = 0"),
-        WrongStatement("a number that is none", "UPDATE bucket SET held = 'many'"),
-        WrongStatement("two of one seat", "UPDATE bucket SET capacity = 2 WHERE kind = 'seat'"),
-        WrongStatement("another name", "UPDATE bucket SET item = 'skirt' WHERE item = 'shirt'"),
-        WrongStatement("a lower fence", "UPDATE bucket SET fence = 1 WHERE item = 'shirt'"),
-        WrongStatement("no bucket", "DELETE FROM bucket WHERE kind = 'seat'"),
+        WrongStatement("holding more than the capacity", "UPDATE bucket SET held = capacity + 1"),
+        WrongStatement("selling units that are held", "UPDATE bucket SET sold = capacity WHERE item = 'shirt'"),
         WrongStatement(
-            "a bucket replaced",
+            "lowering the capacity below the held and sold units", "UPDATE bucket SET capacity = 2 WHERE item = 'shirt'"
+        ),
+        WrongStatement("a negative held count", "UPDATE bucket SET held = -1"),
+        WrongStatement("a negative sold count", "UPDATE bucket SET sold = -1, held = 0"),
+        WrongStatement("a negative capacity", "UPDATE bucket SET capacity = -1, held = 0, sold = 0"),
+        WrongStatement("text as the held count", "UPDATE bucket SET held = 'many'"),
+        WrongStatement("a seat with a capacity of 2", "UPDATE bucket SET capacity = 2 WHERE kind = 'seat'"),
+        WrongStatement("changing a bucket's item", "UPDATE bucket SET item = 'skirt' WHERE item = 'shirt'"),
+        WrongStatement("lowering a fence", "UPDATE bucket SET fence = 1 WHERE item = 'shirt'"),
+        WrongStatement("deleting a bucket", "DELETE FROM bucket WHERE kind = 'seat'"),
+        WrongStatement(
+            "replacing a bucket",
             "INSERT OR REPLACE INTO bucket (item, kind, capacity) VALUES ('shirt', 'counted', 900)"),
         WrongStatement(
-            "a seat sold twice", "INSERT INTO reservation_line VALUES (\(other), \(seat), 1, 1, 'held', 0)"),
+            "a second line for a held seat", "INSERT INTO reservation_line VALUES (\(other), \(seat), 1, 1, 'held', 0)"),
         WrongStatement(
-            "a seat taken over",
+            "replacing the line of a held seat",
             "INSERT OR REPLACE INTO reservation_line VALUES (\(other), \(seat), 1, 1, 'held', 0)"),
         WrongStatement(
-            "a seat by the back door", "INSERT INTO reservation_line VALUES (\(other), \(seat), 1, 0, 'held', 0)"),
+            "a non-exclusive line for a held seat",
+            "INSERT INTO reservation_line VALUES (\(other), \(seat), 1, 0, 'held', 0)"),
         WrongStatement(
-            "a line for another", "UPDATE OR REPLACE reservation_line SET reservation_id = \(other) WHERE exclusive"),
-        WrongStatement("more than was reserved", "UPDATE reservation_line SET quantity = 3 WHERE exclusive = 0"),
+            "moving a line to another reservation",
+            "UPDATE OR REPLACE reservation_line SET reservation_id = \(other) WHERE exclusive"),
+        WrongStatement("changing a line's quantity", "UPDATE reservation_line SET quantity = 3 WHERE exclusive = 0"),
         WrongStatement(
-            "a line that ends before its reservation", "UPDATE reservation_line SET expires_at = 0 WHERE exclusive"),
-        WrongStatement("a line without end", "DELETE FROM reservation_line WHERE exclusive"),
-        WrongStatement("a line that lives again", "UPDATE reservation_line SET state = 'held' WHERE state = 'sold'"),
+            "a line that expires before its reservation", "UPDATE reservation_line SET expires_at = 0 WHERE exclusive"),
+        WrongStatement("deleting a line", "DELETE FROM reservation_line WHERE exclusive"),
         WrongStatement(
-            "cancelled after it was sold", "UPDATE reservation SET state = 'cancelled' WHERE state = 'confirmed'"),
+            "changing a sold line back to held", "UPDATE reservation_line SET state = 'held' WHERE state = 'sold'"),
         WrongStatement(
-            "held again", "UPDATE reservation SET state = 'held', resolved_at = NULL WHERE state = 'confirmed'"),
-        WrongStatement("sold at no time", "UPDATE reservation SET state = 'confirmed' WHERE state = 'held'"),
-        WrongStatement("held beyond the deadline", "UPDATE reservation SET expires_at = hard_deadline + 1"),
-        WrongStatement("no reservation", "DELETE FROM reservation WHERE holder = 'buyer'"),
+            "cancelling a confirmed reservation", "UPDATE reservation SET state = 'cancelled' WHERE state = 'confirmed'"
+        ),
         WrongStatement(
-            "a reservation replaced",
+            "changing a confirmed reservation back to held",
+            "UPDATE reservation SET state = 'held', resolved_at = NULL WHERE state = 'confirmed'"),
+        WrongStatement(
+            "confirming without a resolution time", "UPDATE reservation SET state = 'confirmed' WHERE state = 'held'"),
+        WrongStatement("an expiry after the hard deadline", "UPDATE reservation SET expires_at = hard_deadline + 1"),
+        WrongStatement("deleting a reservation", "DELETE FROM reservation WHERE holder = 'buyer'"),
+        WrongStatement(
+            "replacing a reservation",
             "INSERT OR REPLACE INTO reservation VALUES (\(mine), 'thief', 'held', 1, 2, 0, NULL, NULL, NULL, NULL, 0)"),
-        WrongStatement("a ledger that changes", "UPDATE ledger SET held_delta = 0 WHERE sequence = 1"),
-        WrongStatement("a ledger that forgets", "DELETE FROM ledger WHERE sequence = 1"),
-        WrongStatement("a ledger emptied", "DELETE FROM ledger"),
+        WrongStatement("updating a ledger entry", "UPDATE ledger SET held_delta = 0 WHERE sequence = 1"),
+        WrongStatement("deleting a ledger entry", "DELETE FROM ledger WHERE sequence = 1"),
+        WrongStatement("deleting all ledger entries", "DELETE FROM ledger"),
         WrongStatement(
-            "a ledger rewritten",
+            "replacing a ledger entry",
             """
             INSERT OR REPLACE INTO ledger (sequence, bucket_id, phase, kind, actor, at)
             VALUES (1, \(shirt), 0, 'stock', 'thief', 0)
             """),
         WrongStatement(
-            "resolved twice in the ledger",
+            "a second resolution in the ledger",
             """
             INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, actor, at)
             VALUES (\(shirt), \(sold), 2, 'cancel', -1, 'thief', 0)
             """),
         WrongStatement(
-            "resolved otherwise in the ledger",
+            "replacing a resolution in the ledger",
             """
             INSERT OR REPLACE INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, actor, at)
             VALUES (\(shirt), \(sold), 2, 'cancel', -1, 'thief', 0)
             """),
         WrongStatement(
-            "an answer without an answer",
+            "a finished request without a result",
             """
             INSERT INTO request (caller, key, operation, fingerprint, state, created_at)
             VALUES ('thief', 'k', 'reserve', 'p', 'done', 0)

@@ -22,10 +22,12 @@ struct BatchSchedulerTests {
 
     static let cases = [
         Case(
-            "Calls go alone while there are places, and then together whatever their items", BatchLimits(places: 2),
+            "Calls start alone while places are free, and later calls share a batch even across items",
+            BatchLimits(places: 2),
             "+ann:a > ann", "+bob:b > bob", "+cid:c >", "+dan:d >", "-bob > cid,dan", "-ann >", "+eve:a > eve"),
         Case(
-            "A popular item gathers its calls, and other items pass them", BatchLimits(places: 2),
+            "Calls for a busy item wait to form one batch, while calls for other items overtake them",
+            BatchLimits(places: 2),
             "+ann:a > ann", "+bob:a >", "+cid:a >", "+dan:b > dan", "+eve:c >", "-dan > eve", "-ann > bob,cid"),
         Case(
             "A batch has a limit on members", BatchLimits(members: 2),
@@ -35,14 +37,14 @@ struct BatchSchedulerTests {
             "+ann:a > ann", "+bob:abc >", "+cid:a >", "+dan:ab >", "+eve:c >", "-ann > bob", "-bob > cid,dan",
             "-cid > eve"),
         Case(
-            "A cart of two popular items is not overtaken for ever", BatchLimits(places: 4),
+            "A cart with two busy items is not starved by later calls", BatchLimits(places: 4),
             "+zoe:z > zoe", "+ann:a > ann", "+bob:b > bob", "+cart:ab >", "+cid:a >", "-ann >", "+dan:a >",
             "-bob > cart,cid,dan"),
         Case(
             "A cart behind a batch that may wait for a row does not hold up its other item", BatchLimits(places: 4),
             "+bob:b > bob", "+cart:ab >", "+ann:a > ann", "-bob >", "+cid:b >", "-ann > cart,cid"),
         Case(
-            "A caller who leaves is in no batch", BatchLimits(),
+            "A call that is removed from the queue joins no batch", BatchLimits(),
             "+ann:a > ann", "+bob:a >", "+cid:a >", "!bob >", "-ann > cid"),
         Case(
             "A stalled batch gives up its place and its buckets without any other event",
@@ -50,32 +52,35 @@ struct BatchSchedulerTests {
             "+ann:a > ann", "+bob:a > @500", "+cid:b >", "@499 >", "@500 > bob,cid", "+dan:a > @1500", "-ann >",
             "-bob > dan"),
         Case(
-            "Single calls take turns for each bucket", BatchLimits(places: .max, placesPerBucket: 2, members: 1),
+            "Batches of one call respect the limit on running batches per bucket",
+            BatchLimits(places: .max, placesPerBucket: 2, members: 1),
             "+ann:a > ann", "+bob:a > bob", "+cid:a >", "+dan:a >", "+eve:b > eve", "-bob > cid", "-ann > dan"),
         Case(
             "Several batches start when their buckets become free", BatchLimits(places: 3, members: 1),
             "+cart:ab > cart", "+ann:a >", "+bob:b >", "-cart > ann bob"),
-        Case("A few skips start no turns", turns, "?7 >", "+ann:a > ann", "+bob:b > bob"),
+        Case("A few skipped calls do not make batches take turns", turns, "?7 >", "+ann:a > ann", "+bob:b > bob"),
         Case(
-            "After many skips, a lone call still goes at once, and the others form one batch behind it", turns,
+            "After many skips, a lone call still starts at once, and later calls form one batch behind it", turns,
             "?8 >", "+ann:a > ann/400", "+bob:b > @500", "+cid:c >", "-ann > bob,cid/400"),
         Case(
-            "Batches run side by side again after a while, until they overlap again", turns,
+            "Batches stop taking turns after a while, and resume when calls are skipped again", turns,
             "?8 >", "@3000 >", "+ann:a > ann", "+bob:b > bob", "?8 >", "+cid:c > cid/400"),
         Case(
-            "A batch that may be waiting for a row does not take the place for turns", turns,
+            "A batch that may be waiting for a row does not block a batch that takes turns", turns,
             "+ann:a > ann", "?8 >", "+bob:b > bob/400"),
         Case(
             "In a long queue, a batch waits longer for its turn, and stalls later", turns,
             "?8 >", "+ann:a > ann/400", "@400 >", "-ann >", "+bob:b > bob/800", "+cid:c > @1400", "@1400 > cid/800",
             "-cid >", "+dan:d > dan/400"),
         Case(
-            "After a slow batch, a single skip starts turns, and they last longer", turns,
+            "After a slow batch, a single skip makes batches take turns, and for a longer period", turns,
             "+ann:a > ann", "@700 >", "-ann >", "?1 >", "@9000 >", "+bob:b > bob/400"),
         Case(
-            "Slow batches that skip nothing run side by side", turns,
+            "Slow batches that skip no calls still run in parallel", turns,
             "+ann:a > ann", "@700 >", "-ann >", "+bob:b > bob", "+cid:c > cid"),
-        Case("Other queues take no turns", BatchLimits(places: 2), "?8 >", "+ann:a > ann", "+bob:b > bob"),
+        Case(
+            "A queue without `mayTakeTurns` does not take turns, even after many skips", BatchLimits(places: 2), "?8 >",
+            "+ann:a > ann", "+bob:b > bob"),
     ]
 
     private static let turns = BatchLimits(places: 4, stallTime: .milliseconds(500), mayTakeTurns: true)

@@ -34,39 +34,41 @@ struct RetryPolicyTests {
     static let overdue = RetryPolicy.Event.refused(Refusal(blockedBuckets: mug, mayBeCovered: true), askedAt: start)
 
     static let cases: [Case] = [
-        Case("A refusal without a doubt is final", steps: (0, soldOut(askedAt: 0), .finish)),
-        Case("An outage is not repeated", steps: (0, outage, .giveUp)),
-        Case("A try that has used up the call's wait is not repeated", steps: (0, exhausted, .giveUp)),
+        Case("A refusal is final if no earlier try has an unknown outcome", steps: (0, soldOut(askedAt: 0), .finish)),
+        Case("A call is not retried if the store is unavailable", steps: (0, outage, .giveUp)),
+        Case("A call is not retried once its waiting time is used up", steps: (0, exhausted, .giveUp)),
         Case(
-            "A busy store gets a limited number of tries, and regrouping costs none",
+            "A busy store gets a limited number of tries, and regrouping does not count as a try",
             steps: (0, skipped, .regroup), (0, skipped, .regroup), (0, busy, .backOff(step: 1)),
             (0, busy, .backOff(step: 2)), (0, busy, .giveUp)),
         Case(
-            "A stale fence shares those tries, and the last refusal is the answer",
+            "Stale fences and busy errors share one limit on tries, and the last refusal is returned",
             steps: (0, stale, .backOff(step: 1)), (0, busy, .backOff(step: 2)), (0, stale, .finish)),
         Case(
-            "Expired holds are ended for up to five seconds",
+            "A call that is blocked by expired holds ends them and retries for up to five seconds",
             steps: (0, overdue, .expireHolds(mug, backOffStep: nil)), (4, overdue, .expireHolds(mug, backOffStep: 2)),
             (5, overdue, .finish)),
         Case("A caller that cannot end holds accepts the refusal", expires: false, steps: (0, overdue, .finish)),
-        Case("A success is final despite a doubt", steps: (0, lost, .backOff(step: 1)), (1, .succeeded, .finish)),
         Case(
-            "After a lost response, only a refusal that was asked for after the settling time is final",
+            "A success is final even after a lost response", steps: (0, lost, .backOff(step: 1)),
+            (1, .succeeded, .finish)),
+        Case(
+            "After a lost response, a refusal is final only if its request was sent after the settling time",
             steps: (0, lost, .backOff(step: 1)), (16, soldOut(askedAt: 14), .settle(until: at(15))),
             (16, soldOut(askedAt: 16), .finish)),
         Case(
-            "A second lost response prolongs the doubt, and settling counts as a round",
+            "A second lost response restarts the settling time, and settling counts as a round",
             steps: (0, lost, .backOff(step: 1)), (9, lost, .backOff(step: 2)),
             (16, soldOut(askedAt: 16), .settle(until: at(24))), (24, outage, .giveUp)),
         Case(
-            "In doubt, any error is repeated, and a refusal in the last round is not accepted",
+            "After a lost response, any error is retried, and an early refusal in the last round is not final",
             steps: (0, lost, .backOff(step: 1)), (0, outage, .backOff(step: 2)), (0, exhausted, .backOff(step: 3)),
             (1, soldOut(askedAt: 1), .giveUp)),
         Case(
-            "A doubt that outlasts the caller's patience ends the call", patience: 10,
+            "A call gives up if settling would take longer than `maximumSettlingWait`", patience: 10,
             steps: (0, lost, .backOff(step: 1)), (1, soldOut(askedAt: 1), .giveUp)),
         Case(
-            "The doubt about an earlier request of the call still applies", doubtUntil: 7,
+            "A refusal waits for the settling time of an earlier request of the same call", doubtUntil: 7,
             steps: (1, soldOut(askedAt: 1), .settle(until: at(7)))),
     ]
 

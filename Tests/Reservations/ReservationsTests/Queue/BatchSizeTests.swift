@@ -11,19 +11,19 @@ import Testing
         }
     }
 
-    @Test func `what each request costs keeps a batch short`() {
+    @Test func `A high cost per request keeps batches small`() {
         var size = BatchSize(maximum: 250, time: .milliseconds(100))
         let sizes = Self.sizes(&size, transaction: .zero, request: .milliseconds(5))
         #expect(sizes[0] == 250 && sizes.dropFirst(10).allSatisfy { (5...20).contains($0) })
     }
 
-    @Test func `what a transaction costs in any case is not paid for each request`() {
+    @Test func `Batches stay large if only the fixed cost per transaction is high`() {
         var size = BatchSize(maximum: 250, time: .milliseconds(100))
         let sizes = Self.sizes(&size, transaction: .milliseconds(200), request: .microseconds(100))
         #expect(sizes.reduce(0, +) / sizes.count >= 125)
     }
 
-    @Test func `a line that was slow is fast again, though each transaction takes long`() {
+    @Test func `The batch size recovers from 1 despite a high fixed cost per transaction`() {
         var size = BatchSize(maximum: 250, time: .milliseconds(100))
         for _ in 0..<10 { size.halve() }
         #expect(size.limit == 1)
@@ -31,13 +31,13 @@ import Testing
         #expect(sizes.suffix(50).reduce(0, +) / 50 >= 125)
     }
 
-    @Test func `a slow transaction for a few says nothing about many`() {
+    @Test func `Slow transactions with a single request do not lower the batch size`() {
         var size = BatchSize(maximum: 250, time: .milliseconds(100))
         for _ in 0..<30 { size.note(1, took: .milliseconds(200)) }
         #expect(size.limit == 250)
     }
 
-    @Test func `one at a time is the least and the most that was asked for the most`() {
+    @Test func `The batch size never falls below 1 or exceeds the configured maximum`() {
         var size = BatchSize(maximum: 1, time: .milliseconds(5))
         #expect(Self.sizes(&size, transaction: .seconds(1), request: .seconds(1)).allSatisfy { $0 == 1 })
         var short = BatchSize(maximum: 20, time: .milliseconds(5))

@@ -87,8 +87,7 @@ final class LockClient: Sendable {
     }
 
     nonisolated(nonsending) func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
-        let result =
-            observer.isTracing ? await observer.trace(request) { await wait(for: request) } : await wait(for: request)
+        let result: AcquireResult = observer.isTracing ? await waitInSpan(for: request) : await wait(for: request)
         switch result {
         case .failed(let error): throw error
         case .granted(let grant):
@@ -110,6 +109,13 @@ final class LockClient: Sendable {
         } catch  where error.code == .waitTimedOut {
             return nil
         }
+    }
+
+    /// Inlining this would enlarge the async frame of `acquire`. That frame would then no longer fit into a task's first
+    /// slab of memory, and each waiting task would take another kilobyte.
+    @inline(never)
+    private nonisolated(nonsending) func waitInSpan(for request: LockRequest) async -> AcquireResult {
+        await observer.trace(request) { await wait(for: request) }
     }
 
     private nonisolated(nonsending) func wait(for request: LockRequest) async -> AcquireResult {

@@ -25,7 +25,9 @@ struct ReleasedCommandTests {
     func variables() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run(
-                "run", "--key", "job", "--", "env", environment: ["REDISLOCK_NODES": server.url])
+                "run", "--key", "job", "--", "env",
+                environment: ["REDISLOCK_NODES": server.url, "REDISLOCK_KEY_PREFIX": "shop:"])
+            #expect(try server.command("RANDOMKEY").hasPrefix("shop:"))
             let found = result.output.split(separator: "\n").filter { $0.hasPrefix("REDISLOCK_") }.map { line in
                 "variable \(line.prefix { $0 != "=" })"
             }

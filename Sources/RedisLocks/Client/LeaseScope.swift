@@ -21,12 +21,22 @@ struct LeaseScope {
         -> Result?
     {
         var result: Result?
-        try await withoutActuallyEscaping(body) { closure in
-            let body = LockBody({ result = try await closure($0) }, isolation: isolation)
+        try await lend(isolation: isolation) { lease in
+            // Capturing the actor keeps this closure, and so the body, on it.
+            _ = isolation
+            result = try await body(lease)
+        }
+        return result
+    }
+
+    /// Swift 6.2 crashes if `withoutActuallyEscaping` gets a `nonisolated(nonsending)` closure, so it gets a plain one.
+    @inline(__always)
+    private func lend(isolation: isolated (any Actor)?, _ closure: LockBody.PlainClosure) async throws {
+        try await withoutActuallyEscaping(closure) { closure in
+            let body = LockBody(closure, isolation: isolation)
             defer { body.forget() }
             try await run(body)
         }
-        return result
     }
 
     private func run(_ body: LockBody) async throws {

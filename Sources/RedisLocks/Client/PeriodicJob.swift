@@ -51,7 +51,8 @@ struct PeriodicJob {
                 guard try await isDue(recording: guarantee == .atMostOnce, lease, request.terms.times) else {
                     return .alreadyDone
                 }
-            } catch  where error.isTransient {
+            } catch {
+                guard error.isTransient else { throw error }
                 recordError = error
                 return .alreadyDone
             }

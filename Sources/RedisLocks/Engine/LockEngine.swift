@@ -214,10 +214,11 @@ package actor LockEngine {
             if !waitsForAllHolders { session.leases.releaseThoseWithoutBody() }
             return await withCheckedContinuation { state = .closing(session, callers + [$0]) }
         }
-        if let session = beginClosing(waitsForAllHolders: waitsForAllHolders) {
-            await withCheckedContinuation { session.leases.whenEmpty(within: configuration.shutdownGrace, $0.resume) }
+        if beginClosing(waitsForAllHolders: waitsForAllHolders) != nil {
+            // The session lasts until the state changes below. Swift 6.2 reports a data race if both closures capture it.
+            await withCheckedContinuation { session?.leases.whenEmpty(within: configuration.shutdownGrace, $0.resume) }
             let deadline = runtime.timers.now + .seconds(1)
-            await withCheckedContinuation { session.context.nodes.close(deadline: deadline, completion: $0.resume) }
+            await withCheckedContinuation { session?.context.nodes.close(deadline: deadline, completion: $0.resume) }
         }
         if case .closing(_, let callers) = state { for caller in callers { caller.resume() } }
         state = .closed

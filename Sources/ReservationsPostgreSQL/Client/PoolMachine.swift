@@ -209,7 +209,8 @@ struct PoolMachine {
             parked.removeAll()
             rowWaiters.removeAll()
         }
-        return (urgent + parked.map(\.waiter) + waiters).map { .refuse($0, error) }
+        let all: [WaiterID] = Array(urgent) + parked.map(\.waiter) + Array(waiters)
+        return all.map { .refuse($0, error) }
     }
 
     private static let maximumUrgentStreak = 4

@@ -35,6 +35,23 @@ struct BodyTests {
             try await locks.withLock("account") { _ in Self.current() } === self
         }
 
+        /// `other` is this actor. The bodies do not capture `self`, so they rely on the library to start them on it.
+        func countBodies(runningOn other: any Actor, under locks: RedisLocks) async throws -> Int {
+            var count = 0
+            let body: nonisolated(nonsending) () async -> Void = {
+                other.preconditionIsolated()
+                await Task.yield()
+                other.preconditionIsolated()
+                count += 1
+            }
+            try await locks.withLock("lock") { _ in await body() }
+            try await locks.withLockIfAvailable("free") { _ in await body() }
+            try await locks.withFence("fence") { _ in await body() }
+            try await locks.withLeadership("leader") { _ in await body() }
+            _ = try await locks.runOnce("job", every: .seconds(60)) { _ in await body() }
+            return count
+        }
+
         func isBeside(under locks: RedisLocks) async throws -> Bool {
             try await locks.withLock("account") { @concurrent _ in Self.current() } == nil
         }
@@ -52,6 +69,17 @@ struct BodyTests {
             } catch {
                 return (error as? LockError, Task.isCancelled)
             }
+        }
+    }
+
+    @Test("Every kind of body starts and continues on its caller's actor, even if it does not capture that actor")
+    func executor() async throws {
+        try await LockTestBed.with { bed in
+            let account = Account()
+            let count = try await bed.advanceUntilDone {
+                try await account.countBodies(runningOn: account, under: bed.locks)
+            }
+            #expect(count == 5)
         }
     }
 

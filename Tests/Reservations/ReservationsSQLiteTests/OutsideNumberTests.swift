@@ -12,7 +12,9 @@ import Testing
 struct OutsideNumberTests {
     private static let bucket = Bucket.counted("a")
 
-    @Test("Times beyond all measure are read", arguments: [Int64.min, .min + 1, -62_135_596_800_001, .max - 1, .max])
+    @Test(
+        "Times beyond all measure are read",
+        arguments: [.min, .min + 1, -62_135_596_800_001, .max - 1, .max] as [Int64])
     func times(time: Int64) async throws {
         try await withStore { harness in
             let store = harness.store

@@ -31,7 +31,8 @@ struct Handover {
             client.recorder.granted(id, lease)
             client.recorder.releaseInvoked(id)
             return try? await (lease.detach(wait: wait), lease.deadline)
-        } catch  where error.code != .misconfigured {
+        } catch {
+            guard error.code != .misconfigured else { throw error }
             client.recorder.unknown(id)
             return nil
         }

@@ -28,7 +28,8 @@ package struct ServiceRate: Sendable {
 
     package mutating func note(decided: Int, took: Duration, isLoaded: Bool) {
         guard decided > 0, took > .zero, took <= Self.longestBatch else { return }
-        let seconds = took / .seconds(1) / Double(decided)
+        let totalSeconds: Double = took / .seconds(1)
+        let seconds: Double = totalSeconds / Double(decided)
         if isLoaded {
             loaded = loadedSamples == 0 ? seconds : loaded + Self.weight * (seconds - loaded)
             loadedSamples += 1

@@ -123,7 +123,7 @@ struct QueueStepGenerator {
 
     private mutating func occurrence(claim: OwnerID, now: WallTime) -> NodeRequest {
         let instant = now.milliseconds + pick([-10, 0, 10, 10, 11])
-        let period: Int64 = pick([10, 10, 366 * 86_400_000])
+        let period: Int64 = pick([10, 10, 366 * 86_400_000] as [Int64])
         return .occurrence(
             Occurrence(name: name, instant: instant, period: period, runID: random.chance(70) ? claim : nil))
     }

@@ -93,7 +93,7 @@ let package = Package(
         .target(
             name: "ReservationsSQLite",
             dependencies: [
-                "CRedisLocksFiles", "Reservations",
+                "CRedisLocksFiles", "Reactor", "Reservations",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),

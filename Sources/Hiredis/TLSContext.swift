@@ -1,5 +1,4 @@
 import Reactor
-import Synchronization
 
 #if canImport(Darwin)
     import Darwin
@@ -26,7 +25,7 @@ struct TLSFiles: Hashable, Sendable {
         let authorities: TLSSource
         let identity: TLSSource?
         /// The callers that wait for the running reload. They share it, so a file system that hangs costs one thread.
-        private let waiting: Mutex<[@Sendable () -> Void]> = Mutex([])
+        private let waiting: OutlinedMutex<[@Sendable () -> Void]> = OutlinedMutex([])
 
         /// - Throws: ``RedisError`` `invalidURL`, which names the file that cannot be used.
         init(_ files: TLSFiles) throws(RedisError) {

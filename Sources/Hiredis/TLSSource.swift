@@ -1,5 +1,5 @@
 #if TLS
-    import Synchronization
+    import Reactor
 
     #if canImport(Darwin)
         import Darwin
@@ -13,12 +13,12 @@
 
         private let paths: [String]
         private let load: Load
-        private let loaded: Mutex<(digest: Int?, material: TLSMaterial)>
+        private let loaded: OutlinedMutex<(digest: Int?, material: TLSMaterial)>
 
         init(_ paths: [String], load: @escaping Load) throws(RedisError) {
             self.paths = paths
             self.load = load
-            loaded = Mutex((Self.digest(of: paths), try load()))
+            loaded = OutlinedMutex((Self.digest(of: paths), try load()))
         }
 
         var material: TLSMaterial { loaded.withLock { $0.material } }

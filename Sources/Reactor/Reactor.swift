@@ -23,7 +23,7 @@ package final class Reactor: SerialExecutor, TaskExecutor, TimerScheduler, JobSc
         var exitWaiters: [CheckedContinuation<Void, Never>] = []
     }
 
-    private let inbox = Mutex(Inbox())
+    private let inbox = OutlinedMutex(Inbox())
     private let wakeUp: WakeUpPipe
     private let name: String
     /// 0 while there is no thread.

@@ -1,7 +1,6 @@
 import Logging
 import Reactor
 import RedisLocks
-import Synchronization
 
 /// A test environment that runs the real lock client against in-memory servers, with a clock that your test controls.
 ///
@@ -26,7 +25,7 @@ public final class LockTestBed: Sendable {
     package let time: ManualTime
     private let configuration: RedisLocks.Configuration
     private let logger: Logger
-    private let otherClients = Mutex<[RedisLocks]>([])
+    private let otherClients = OutlinedMutex<[RedisLocks]>([])
 
     /// Creates a test bed with one client and its servers. Call ``shutdown()`` when your test is done.
     ///

@@ -1,5 +1,5 @@
+import Reactor
 import Reservations
-import Synchronization
 
 /// The statements that decide or read for many calls at once.
 ///
@@ -10,9 +10,9 @@ final class BatchQueries: Sendable {
     private static let recheckInterval: Duration = .seconds(10)
 
     private let client: PostgreSQLClient
-    private let missingSince: Mutex<[Feature: ContinuousClock.Instant]> = Mutex([:])
+    private let missingSince: OutlinedMutex<[Feature: ContinuousClock.Instant]> = OutlinedMutex([:])
     /// The transaction that had the turn when a wait for it last timed out. It is not waited for again.
-    private let slowTransaction: Mutex<String> = Mutex("")
+    private let slowTransaction: OutlinedMutex<String> = OutlinedMutex("")
 
     private enum Feature {
         case batches, skipping, turns
@@ -151,14 +151,9 @@ final class BatchQueries: Sendable {
             Statement("SELECT current_setting('reservations.slow_transaction')"),
         ]
         let results = try await client.run(statements, mayCommit: true, isUrgent: isUrgent)
-        remember(slowTransaction: results.last?[0, 0] ?? "")
-        return results.dropLast().last
-    }
-
-    // Not inlined into the asynchronous function, where a mutex may be unlocked on another thread's behalf.
-    @inline(never)
-    private func remember(slowTransaction id: String) {
+        let id: String = results.last?[0, 0] ?? ""
         slowTransaction.withLock { $0 = id }
+        return results.dropLast().last
     }
 
     /// Returns `nil` if the statement had no effect, and the caller should fall back to smaller batches or single

@@ -1,4 +1,5 @@
 import Foundation
+import Reactor
 import Synchronization
 
 /// Lets the writing connection wait for another process's transaction: in short sleeps, until the call's deadline or
@@ -26,7 +27,7 @@ final class BusyWait: Sendable {
         var attempts: Int { tries.load(ordering: .relaxed) }
     }
 
-    private let current = Mutex<Call?>(nil)
+    private let current = OutlinedMutex<Call?>(nil)
 
     /// Applies this call's deadline and cancellation to the connection's waits, until ``end()``.
     func begin(_ call: Call) {

@@ -1,8 +1,8 @@
 import Dispatch
 import Foundation
 import GRDB
+import Reactor
 import Reservations
-import Synchronization
 
 /// The connections to one file: one that writes, some that read. All of SQLite runs on their threads.
 final class Connections: Sendable {
@@ -17,7 +17,7 @@ final class Connections: Sendable {
     private let queue: WriteQueue
     private let busyTimeout: Duration
     private let now: @Sendable () -> Date
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
     private let file: FileIdentity
 
     private init(pool: DatabasePool, busy: BusyWait, _ options: SQLiteReservationStore.Configuration) {

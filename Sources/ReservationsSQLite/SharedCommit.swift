@@ -1,5 +1,6 @@
 import Foundation
 import GRDB
+import Reactor
 import Reservations
 import Synchronization
 
@@ -11,7 +12,7 @@ final class Change<Value: Sendable>: PendingWrite {
     private let now: @Sendable () -> Date
     private let body: @Sendable (Tables) throws -> Value
     private let isKept: IsKept
-    private let answer = Mutex<Result<Value, StoreError>?>(nil)
+    private let answer = OutlinedMutex<Result<Value, StoreError>?>(nil)
     private let committing = Atomic(false)
     private let done = Atomic(false)
 

@@ -1,6 +1,6 @@
 import GRDB
+import Reactor
 import Reservations
-import Synchronization
 
 /// The changes of a waiting call, which another call may commit in its own transaction.
 protocol PendingWrite: Sendable {
@@ -46,7 +46,7 @@ final class WriteQueue: Sendable {
     }
 
     private let maximumWaiters: Int
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     init(maximumWaiters: Int) {
         self.maximumWaiters = maximumWaiters

@@ -18,11 +18,12 @@ cat >"$work/main.swift" <<'SWIFT'
 import Synchronization
 
 final class Counter: Sendable {
-    private let value = Mutex(0)
-
     #if CURED
-        @inline(never)
+        private let value = OutlinedMutex(0)
+    #else
+        private let value = Mutex(0)
     #endif
+
     func increment() { value.withLock { $0 += 1 } }
 
     @inline(never)
@@ -36,7 +37,7 @@ final class Counter: Sendable {
 try await Counter().around { print(Bool.random()) }
 SWIFT
 swiftc -O "$work/main.swift" -o "$work/faulty"
-swiftc -O -D CURED "$work/main.swift" -o "$work/cured"
+swiftc -O -wmo -package-name cured -D CURED "$work/main.swift" "$ROOT/Sources/Reactor/OutlinedMutex.swift" -o "$work/cured"
 strip -o "$work/stripped" "$work/faulty"
 
 # refuses PROGRAM WORDS
@@ -45,7 +46,7 @@ refuses() {
 }
 
 check 'check-thread-ids names the function that has the bug' refuses faulty Counter.around
-check 'check-thread-ids accepts the fixed program' "$ROOT/scripts/check-thread-ids" "$work/cured"
+check 'check-thread-ids accepts the same program with OutlinedMutex' "$ROOT/scripts/check-thread-ids" "$work/cured"
 check 'check-thread-ids refuses a program without symbols' refuses stripped 'no function is seen'
 
 echo "$passed passed, $failed failed"

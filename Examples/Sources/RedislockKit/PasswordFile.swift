@@ -1,5 +1,4 @@
 import RedisLocks
-import Synchronization
 
 #if canImport(Darwin)
     import Darwin
@@ -12,7 +11,7 @@ package final class PasswordFile: Sendable {
     let path: String
     /// Only a regular file is read again, because a pipe can be read only once.
     let isRegular: Bool
-    private let last: Mutex<String>
+    private let last: OutlinedMutex<String>
 
     /// The access tokens of cloud providers are a few thousand bytes long.
     private static let limit = 65_536
@@ -21,7 +20,7 @@ package final class PasswordFile: Sendable {
         self.path = path
         var status = stat()
         isRegular = stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
-        last = Mutex(try Self.read(path))
+        last = OutlinedMutex(try Self.read(path))
     }
 
     /// Reads the file again. If that fails, as it may while the file is being rewritten, returns the previous password.

@@ -1,5 +1,4 @@
 import Reactor
-import Synchronization
 
 /// Locks sets of names for callers that batch their work, and whose sets overlap in constantly changing ways.
 package final class BatchLocks: Sendable {
@@ -9,7 +8,7 @@ package final class BatchLocks: Sendable {
     private let ttl: Duration
     private let blocked: BlockedNames
     /// A decaying maximum of how long our own leases were held. It tells how long a busy name is worth waiting for.
-    private let holdTime: Mutex<Duration?> = Mutex(nil)
+    private let holdTime: OutlinedMutex<Duration?> = OutlinedMutex(nil)
 
     package init(_ locks: RedisLocks, ttl: Duration) {
         client = locks.client
@@ -62,7 +61,7 @@ package final class BatchLocks: Sendable {
     {
         let limits: RoundPolicy.Limits = RoundPolicy.Limits(
             wait: wait, waitsForBlocked: waitsForBlocked, waitsOutPauses: client.configuration.waitsOutPauses,
-            usualHoldTime: usualHoldTime())
+            usualHoldTime: holdTime.withLock { $0 })
         var policy: RoundPolicy = RoundPolicy(limits, at: client.now)
         var result: Result<LeaseScope, LockError> = await runRound(names, wait: .zero, watchesHolders: false)
         var finding: RoundPolicy.Event?
@@ -110,10 +109,6 @@ package final class BatchLocks: Sendable {
             client: client, request: request, mode: .confirmed, granted: try await client.acquire(request))
     }
 
-    @inline(never)  // See `TaskCanceller.run`.
-    private func usualHoldTime() -> Duration? { holdTime.withLock { $0 } }
-
-    @inline(never)
     private func record(holdTime latest: Duration) {
         holdTime.withLock { $0 = max(latest, ($0 ?? .zero) * 9 / 10) }
     }

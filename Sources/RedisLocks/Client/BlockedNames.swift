@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Tells a blocked name from a busy one: a blocked name still has the holder that it had before a wait that failed.
 final class BlockedNames: Sendable {
@@ -10,18 +10,18 @@ final class BlockedNames: Sendable {
 
     private let client: LockClient
     private let ttl: Duration
-    private let suspects: Mutex<Holders> = Mutex([:])
+    private let suspects: OutlinedMutex<Holders> = OutlinedMutex([:])
 
     init(client: LockClient, ttl: Duration) {
         self.client = client
         self.ttl = ttl
     }
 
-    var isEmpty: Bool { update { $0.isEmpty } }
+    var isEmpty: Bool { suspects.withLock { $0.isEmpty } }
 
     /// Call this after a wait has failed, with the holders that may be to blame.
     func add(_ holders: Holders) {
-        update { suspects in
+        suspects.withLock { suspects in
             if suspects.count > Self.capacity { suspects = [:] }
             suspects.merge(holders) { _, new in new }
         }
@@ -29,10 +29,10 @@ final class BlockedNames: Sendable {
 
     /// Returns those of the names that are blocked. It asks the nodes only about names that were added.
     func filter(_ names: [LockName]) async -> [LockName] {
-        let suspected: [LockName] = update { suspects in names.filter { suspects[$0] != nil } }
+        let suspected: [LockName] = suspects.withLock { suspects in names.filter { suspects[$0] != nil } }
         guard !suspected.isEmpty else { return [] }
         let current: Holders = await holders(of: suspected)
-        return update { suspects in
+        return suspects.withLock { suspects in
             for name in suspected where suspects[name] != current[name] { suspects[name] = nil }
             return suspected.filter { suspects[$0] != nil }
         }
@@ -53,10 +53,5 @@ final class BlockedNames: Sendable {
             holders[name] = owners.first { owner in quorum.isPrevented(by: failures + owners.count { $0 == owner }) }
         }
         return holders
-    }
-
-    @inline(never)  // See `TaskCanceller.run`.
-    private func update<Value: Sendable>(_ body: (inout Holders) -> Value) -> Value {
-        suspects.withLock { body(&$0) }
     }
 }

@@ -8,7 +8,6 @@ enum HeldLocks {
     @TaskLocal static var held: [Held] = []
 
     /// Returns the locks that a body under this lease holds.
-    @inline(never)  // See `TaskCanceller.run`.
     static func adding(_ lease: Lease) -> [Held] {
         let client = lease.handle.client
         var all = held

@@ -67,7 +67,7 @@ struct LeaseScope {
         if let bodyError { throw markAsThrownByBody(bodyError) }
     }
 
-    @inline(never)  // See `TaskCanceller.run`.
+    @inline(never)  // Keeps the async frames of a waiting task small.
     private func markAsThrownByBody(_ error: any Error) -> any Error { (error as? LockError)?.thrownByBody ?? error }
 
     /// A loss cancels the body, and the body may also notice the loss itself. Neither counts as the body's own error.

@@ -52,7 +52,7 @@ final class LockClient: Sendable {
     }
 
     /// Checks the arguments, and builds a request for the current task.
-    @inline(never)  // See `TaskCanceller.run`.
+    @inline(never)  // Keeps the async frames of a waiting task small.
     func request(
         _ strings: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait?, hasBody: Bool,
         maximumNames: Int? = nil
@@ -204,7 +204,6 @@ final class LockClient: Sendable {
         return observe(answer, of: grant)
     }
 
-    @inline(never)  // See `TaskCanceller.run`.
     private func observe(_ answer: ReleaseResult, of grant: Grant) -> ReleaseResult {
         var result = answer
         // The engine has forgotten a lease that it ended itself, at its shutdown.

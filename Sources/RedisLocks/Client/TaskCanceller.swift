@@ -12,22 +12,17 @@ final class TaskCanceller: Sendable {
         let task: UnsafeCurrentTask
     }
 
-    private let target: Mutex<Target?>
+    private let target: OutlinedMutex<Target?>
     private let isCancelled = Atomic(false)
     /// The executor for the user's cancellation handlers; `nil` for the global pool.
     private let executor: (any TaskExecutor)?
 
     private init(_ task: UnsafeCurrentTask, on executor: (any TaskExecutor)?) {
-        target = Mutex(Target(task: task))
+        target = OutlinedMutex(Target(task: task))
         self.executor = executor
     }
 
     /// Runs `body` and cancels the current task, a child made for it, when the lease is lost.
-    ///
-    /// No mutex may be locked inline here. On Linux a `Mutex` knows its owner by a thread-local variable, whose address
-    /// the optimizer looks up only once for the whole function. Behind the body, which may end on another thread, that
-    /// address is wrong, and unlocking a contended mutex would end the process. `scripts/check-thread-ids` looks for
-    /// such places.
     static func run(_ body: LockBody, under lease: Lease) async throws {
         try await withUnsafeCurrentTask { task in
             let canceller = task.map { TaskCanceller($0, on: lease.handle.client.engine.runtime.cancellationExecutor) }
@@ -57,7 +52,6 @@ final class TaskCanceller: Sendable {
         target.withLock { $0?.task.cancel() }
     }
 
-    @inline(never)
     private func disarm() {
         target.withLock { $0 = nil }
     }
@@ -72,7 +66,7 @@ private final class CancellationThread: Sendable {
         var isRunning = false
     }
 
-    private let fields = Mutex(Fields())
+    private let fields = OutlinedMutex(Fields())
 
     func run(_ work: @escaping @Sendable () -> Void) {
         let mustStart = fields.withLock { fields in

@@ -1,5 +1,4 @@
 import Reactor
-import Synchronization
 
 /// The part of a lease that its holder may look at from any thread. The engine writes it.
 package final class LeaseState: Sendable {
@@ -28,7 +27,7 @@ package final class LeaseState: Sendable {
     package let token: Int64
     /// The latest deadline that the maximum hold allows.
     package let latestDeadline: Instant?
-    private let fields: Mutex<Fields>
+    private let fields: OutlinedMutex<Fields>
 
     package init(
         names: [LockName], token: Int64, deadline: Instant,
@@ -37,7 +36,7 @@ package final class LeaseState: Sendable {
         self.names = names
         self.token = token
         self.latestDeadline = latestDeadline
-        fields = Mutex(Fields(deadline: deadline))
+        fields = OutlinedMutex(Fields(deadline: deadline))
     }
 
     package var deadline: Instant { fields.withLock { $0.deadline } }
@@ -106,7 +105,6 @@ package final class LeaseState: Sendable {
     /// Calls `observer` for every event and with `nil` at the end, on whatever thread it happens; it must be quick.
     ///
     /// If the lease has already ended, `observer` is called at once. Returns the id for ``removeObserver(_:)``.
-    @inline(never)  // See `TaskCanceller.run`.
     package func addObserver(_ observer: @escaping @Sendable (LeaseEvent?) -> Void) -> UInt64 {
         let (id, status) = fields.withLock { fields in
             fields.nextObserver += 1
@@ -124,7 +122,6 @@ package final class LeaseState: Sendable {
     }
 
     /// Sets what cancels the holder's body on a loss. If the lease is already lost, the body is cancelled at once.
-    @inline(never)
     func setCanceller(_ canceller: TaskCanceller?) {
         let status = fields.withLock { fields in
             if fields.status == .held { fields.canceller = canceller }
@@ -133,7 +130,6 @@ package final class LeaseState: Sendable {
         if case .lost = status { canceller?.leaseWasLost() }
     }
 
-    @inline(never)
     package func removeObserver(_ id: UInt64) {
         fields.withLock { fields in
             guard let place = fields.observers.firstIndex(where: { $0.id == id }) else { return }

@@ -1,7 +1,6 @@
 import DequeModule
 import Hiredis
 import Reactor
-import Synchronization
 
 /// Makes a server announce changes. That takes `CLIENT TRACKING` on the node's own connection, redirected to a second
 /// one, which is subscribed to the channel on which Redis announces changes of keys that a client has read.
@@ -166,7 +165,7 @@ final class ClientTracking {
 
 /// A connection's `CLIENT ID`. The handshake, which may run on any thread, sets it before the first subscription.
 private final class ClientID: Sendable {
-    private let id = Mutex<Int64>(0)
+    private let id = OutlinedMutex<Int64>(0)
 
     var value: Int64 { id.withLock { $0 } }
 

@@ -1,5 +1,5 @@
 import Hiredis
-import Synchronization
+import Reactor
 
 /// Which of a client's nodes this is, checked as far as possible without asking it.
 struct NodeIdentity: Sendable {
@@ -15,7 +15,7 @@ struct NodeIdentity: Sendable {
 
 /// Which server process is behind which node: two names of one server would let it vote twice.
 final class ServerProcesses: Sendable {
-    private let runIDs = Mutex<[Int: String]>([:])
+    private let runIDs = OutlinedMutex<[Int: String]>([:])
 
     /// Records the `run_id` from a node's handshake. Returns the index of another node with that `run_id`, if any.
     func register(_ runID: String, for index: Int) -> Int? {

@@ -1,5 +1,5 @@
 import Hiredis
-import Synchronization
+import Reactor
 
 /// What a server says about itself when we connect, and whether it can be a lock node.
 struct ServerFacts: Equatable {
@@ -83,7 +83,7 @@ struct ServerFacts: Equatable {
 final class FactsCell: Sendable {
     /// The part of the server that this client uses.
     let keyspace: Keyspace
-    private let last = Mutex<ServerFacts?>(nil)
+    private let last = OutlinedMutex<ServerFacts?>(nil)
 
     init(_ keyspace: Keyspace) {
         self.keyspace = keyspace

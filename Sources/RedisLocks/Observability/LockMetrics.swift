@@ -1,5 +1,5 @@
 import Metrics
-import Synchronization
+import Reactor
 
 /// The metrics, made once. Names follow Prometheus' conventions; the documentation lists them.
 final class LockMetrics: Sendable {
@@ -25,8 +25,8 @@ final class LockMetrics: Sendable {
         let dimensions: [String]
     }
 
-    private let counters = Mutex<[Key: Counter]>([:])
-    private let nodes = Mutex<[String: NodeMetrics]>([:])
+    private let counters = OutlinedMutex<[Key: Counter]>([:])
+    private let nodes = OutlinedMutex<[String: NodeMetrics]>([:])
 
     func failed(_ code: LockError.Code) -> Counter {
         counter("redis_locks_failed_total", [("code", code.description)])
@@ -96,7 +96,7 @@ private final class NodeMetrics: Sendable {
     let latency: Timer
     private let node: String
     private let won: Counter
-    private let others = Mutex<[String: Counter]>([:])
+    private let others = OutlinedMutex<[String: Counter]>([:])
 
     init(_ node: String) {
         self.node = node

@@ -1,7 +1,6 @@
 import Logging
 import Metrics
 import Reactor
-import Synchronization
 import Tracing
 
 /// Logs, metrics and spans. Called in the tasks of callers, or by a task of its own for what the engine reports; never on
@@ -17,7 +16,7 @@ final class LockObserver: Sendable {
     private static let backlog = 1024
 
     private final class DroppedLosses: Sendable {
-        private let losses = Mutex<[LeaseLossReason: Int]>([:])
+        private let losses = OutlinedMutex<[LeaseLossReason: Int]>([:])
 
         func add(_ reason: LeaseLossReason) { losses.withLock { $0[reason, default: 0] += 1 } }
 
@@ -80,7 +79,7 @@ final class LockObserver: Sendable {
         }
     }
 
-    @inline(never)  // See `TaskCanceller.run`.
+    @inline(never)  // Keeps the async frames of a waiting task small.
     func tell(_ result: AcquireResult, of request: LockRequest, on clock: any TimerScheduler) {
         if metrics.areCollected {
             metrics.acquireTime.recordNanoseconds(clock.now.nanoseconds(since: request.started))

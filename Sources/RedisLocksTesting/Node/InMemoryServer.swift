@@ -1,6 +1,5 @@
 import Reactor
 import RedisLocks
-import Synchronization
 
 /// A simulated Redis server that implements the lock scripts, follows the test bed's clock, and fails on demand.
 ///
@@ -40,7 +39,7 @@ public final class InMemoryServer: Sendable {
     private let index: Int
     private let prefix: KeyPrefix
     private let start: Instant
-    private let state: Mutex<State>
+    private let state: OutlinedMutex<State>
     /// Guard: touched on the reactor only.
     nonisolated(unsafe) private var connections: [InMemoryNode] = []
 
@@ -58,7 +57,7 @@ public final class InMemoryServer: Sendable {
         start = time.now
         var redis = InMemoryRedis(runID: Self.runID(server: index, start: 0), keyspace: Keyspace(prefix))
         if isInitialized { _ = redis.execute(.initialize(isForced: true), at: WallTime(microseconds: Self.epoch)) }
-        state = Mutex(State(redis: redis))
+        state = OutlinedMutex(State(redis: redis))
     }
 
     private static func runID(server: Int, start: Int) -> [UInt8] {

@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Lets tasks wait until a condition becomes true, so that tests do not have to sleep.
 package final class ChangeSignal: Sendable {
@@ -10,7 +10,7 @@ package final class ChangeSignal: Sendable {
         var cancelled: Set<UInt64> = []
     }
 
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     package init() {}
 

@@ -16,8 +16,8 @@ package final class ManualTime: TimerScheduler {
     package let reactor: Reactor
     /// Notified when the clock moves and when timers come and go.
     package let changes: ChangeSignal
-    private let clock: Mutex<Clock>
-    private let lastSettling = Mutex<Task<Void, Never>?>(nil)
+    private let clock: OutlinedMutex<Clock>
+    private let lastSettling = OutlinedMutex<Task<Void, Never>?>(nil)
     /// How many times ``settle()`` checks whether the reactor is idle before it gives up.
     private let checkLimit = Atomic(fullCheckLimit)
     /// Guard: touched on the reactor only, which is checked.
@@ -26,7 +26,7 @@ package final class ManualTime: TimerScheduler {
     package init(reactor: Reactor, changes: ChangeSignal = ChangeSignal(), start: Instant = .now) {
         self.reactor = reactor
         self.changes = changes
-        clock = Mutex(Clock(now: start))
+        clock = OutlinedMutex(Clock(now: start))
     }
 
     package var now: Instant { clock.withLock { $0.now } }

@@ -1,3 +1,4 @@
+import Reactor
 import Synchronization
 
 /// One call in a batch.
@@ -11,7 +12,7 @@ final class BatchMember<Request: Sendable>: Sendable {
     let request: Request
     /// The caller's span. It is captured here because the batch may run in another task.
     let span: CallSpan? = .current
-    private let state: Mutex<State> = Mutex(State())
+    private let state: OutlinedMutex<State> = OutlinedMutex(State())
 
     init(_ request: Request) {
         self.request = request

@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Runs concurrent calls in the batches that a ``BatchScheduler`` forms. A call never joins a batch that is under way.
 final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendable>: Sendable {
@@ -15,7 +15,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     private let broadcast: Broadcast
     private let isSkipped: @Sendable (Answer) -> Bool
     private let work: Work
-    private let scheduler: Mutex<Scheduler> = Mutex(Scheduler())
+    private let scheduler: OutlinedMutex<Scheduler> = OutlinedMutex(Scheduler())
 
     init(
         limits: @escaping @Sendable (Key) -> BatchLimits, broadcast: @escaping Broadcast = { _ in nil },
@@ -30,7 +30,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     /// How many calls wait for their batch to begin.
     var waitingCount: Int { scheduler.withLock { $0.waitingCount } }
 
-    var takesTurns: Bool { update { $0.turns.takesTurns(at: .now) } }
+    var takesTurns: Bool { scheduler.withLock { $0.turns.takesTurns(at: .now) } }
 
     func isActive(_ key: Key) -> Bool { scheduler.withLock { $0.isActive(key) } }
 
@@ -38,29 +38,23 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     /// runs in the caller's task.
     func submit(_ request: Request, key: Key, buckets: [Bucket] = []) async -> Answer? {
         let call: Call = (BatchMember(request), buckets.map(\.hashValue), Promise())
-        let actions = update { $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: .now) }
+        let actions = scheduler.withLock { $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: .now) }
         if let batch = actions.start.first { return await run(batch, key: key).first }
         perform(actions, key: key)
         return await withTaskCancellationHandler {
             await call.answer.value
         } onCancel: {
             guard call.member.cancel() else { return }
-            update { $0.removeFirst(from: key) { $0.member === call.member } }
+            scheduler.withLock { $0.removeFirst(from: key) { $0.member === call.member } }
             call.answer.fulfill(nil)
         }
-    }
-
-    // Not inlined into the asynchronous functions, where a mutex may be unlocked on another thread's behalf.
-    @inline(never)
-    private func update<Value: Sendable>(_ body: (inout Scheduler) -> Value) -> Value {
-        scheduler.withLock { body(&$0) }
     }
 
     private func run(_ batch: Scheduler.Batch, key: Key) async -> [Answer] {
         let answers = await work(key, batch.calls.map(\.member), batch.role)
         let skipped = answers.count(where: isSkipped)
         var told: [(Call, Answer)] = []
-        let actions = update { scheduler in
+        let actions = scheduler.withLock { scheduler in
             if let answer = answers.last.flatMap(broadcast) {
                 scheduler.removeAll(from: key, wanting: Set(batch.calls.flatMap(\.buckets))) { call in
                     answer(call.member.request).map { told.append((call, $0)) } != nil
@@ -86,7 +80,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
         guard let instant = actions.tickAt else { return }
         Task.detached(priority: .high) { [weak self] in
             try? await Task.sleep(until: instant, clock: .continuous)
-            if let self { perform(update { $0.tick(key, at: .now) }, key: key) }
+            if let self { perform(scheduler.withLock { $0.tick(key, at: .now) }, key: key) }
         }
     }
 }

@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// A value that one task waits for. The first value counts, and the wait ignores cancellation.
 final class Promise<Value: Sendable>: Sendable {
@@ -7,7 +7,7 @@ final class Promise<Value: Sendable>: Sendable {
         var waiter: CheckedContinuation<Value, Never>?
     }
 
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     func fulfill(_ value: Value) {
         let waiter = state.withLock { state in

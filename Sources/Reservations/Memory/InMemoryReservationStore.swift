@@ -1,5 +1,5 @@
+import Reactor
 import ServiceLifecycle
-import Synchronization
 
 #if canImport(FoundationEssentials)
     import FoundationEssentials
@@ -74,7 +74,7 @@ public final class InMemoryReservationStore: ReservationStore, Service {
     }
 
     private let now: @Sendable () -> Date
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     /// Creates an empty store.
     ///

@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 import Tracing
 
 /// The span of one call of the public API. It gets no holder, key or error message, because those may identify a person.
@@ -13,7 +13,7 @@ final class CallSpan: Sendable {
     }
 
     private let span: any Span
-    private let attributes: Mutex<Attributes> = Mutex(Attributes())
+    private let attributes: OutlinedMutex<Attributes> = OutlinedMutex(Attributes())
 
     private init(_ span: any Span) {
         self.span = span

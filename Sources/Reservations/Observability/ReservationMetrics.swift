@@ -1,5 +1,5 @@
 import Metrics
-import Synchronization
+import Reactor
 
 /// Creates and caches the service's metrics. Their names follow Prometheus conventions, and the documentation lists
 /// them. Labels have low cardinality: they never contain an item, a holder or an id.
@@ -12,8 +12,8 @@ final class ReservationMetrics: Sendable {
         let dimensions: [String]
     }
 
-    private let counters = Mutex<[Key: Counter]>([:])
-    private let timers = Mutex<[Key: Timer]>([:])
+    private let counters = OutlinedMutex<[Key: Counter]>([:])
+    private let timers = OutlinedMutex<[Key: Timer]>([:])
 
     /// Counts the service's results. `code` is `held`, `done`, `replayed` or the code of an error.
     func outcome(_ operation: String, _ code: String, strategy: String = "") -> Counter {

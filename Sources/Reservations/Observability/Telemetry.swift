@@ -1,7 +1,6 @@
 import Logging
 import Metrics
 import Reactor
-import Synchronization
 import Tracing
 
 /// Logs, metrics, spans and the application's observer. Log messages are constant. Their metadata has no holder and no
@@ -14,7 +13,7 @@ final class Telemetry: Sendable {
     private let metrics = ReservationMetrics()
     /// Looked up once, so that a call without a tracer pays only for this flag.
     private let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
-    private let nextBlockedWarning: Mutex<ContinuousClock.Instant> = Mutex(.now)
+    private let nextBlockedWarning: OutlinedMutex<ContinuousClock.Instant> = OutlinedMutex(.now)
 
     init(logger: Logger, observer: (any ReservationObserver)?) {
         self.logger = logger
@@ -52,7 +51,6 @@ final class Telemetry: Sendable {
     /// Warns, at a limited rate, that a claim has waited in vain for its buckets.
     ///
     /// - Parameter reason: the error's message, which names the lock and its holder if they are known.
-    @inline(never)
     func blocked(_ claim: Claim, by strategy: Strategy, _ reason: String) {
         let isDue: Bool = nextBlockedWarning.withLock { next in
             guard next <= .now else { return false }

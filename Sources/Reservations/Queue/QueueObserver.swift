@@ -1,7 +1,7 @@
 import Logging
 import Metrics
+import Reactor
 import RedisLocks
-import Synchronization
 
 /// Logs and metrics of waiting lines. Neither contains holders or idempotency keys.
 final class QueueObserver: Sendable {
@@ -14,7 +14,7 @@ final class QueueObserver: Sendable {
     private let waiting = Gauge(label: "reservations_queue_waiting")
     private let oldest = Gauge(label: "reservations_queue_oldest_seconds")
     private let decisions: [BatchOutcome.Verdict.Kind: Counter]
-    private let troubles = Mutex<[String: ContinuousClock.Instant]>([:])
+    private let troubles = OutlinedMutex<[String: ContinuousClock.Instant]>([:])
 
     init(logger: Logger, observer: (any ReservationObserver)? = nil) {
         self.logger = logger

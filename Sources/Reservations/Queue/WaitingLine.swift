@@ -1,7 +1,7 @@
 import Logging
+import Reactor
 import RedisLocks
 import ServiceLifecycle
-import Synchronization
 
 /// A service that queues the requests of the strategy ``Strategy/queued(_:)``, and decides them in order of arrival.
 ///
@@ -39,7 +39,7 @@ public final class WaitingLine: Service, Sendable {
     package let board: TicketBoard
     let intakes: [Intake]
     let now: @Sendable () -> ContinuousClock.Instant
-    private let attendance: Mutex<Attendance>
+    private let attendance: OutlinedMutex<Attendance>
     /// Identifies this process to the store: see ``Claim/asker``.
     private let asker = Int64.random(in: 1...Int64.max)
     private let submissions = SubmissionTracker()
@@ -80,7 +80,7 @@ public final class WaitingLine: Service, Sendable {
         self.observer = observer
         self.board = board
         self.now = now
-        attendance = Mutex(Attendance(at: now()))
+        attendance = OutlinedMutex(Attendance(at: now()))
         intakes = (0..<configuration.partitions).map {
             Intake(partition: $0, store: store, queue: queue, board: board, observer: observer)
         }

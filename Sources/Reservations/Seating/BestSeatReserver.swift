@@ -1,5 +1,5 @@
+import Reactor
 import RedisLocks
-import Synchronization
 
 /// Holds the best seats: it chooses a block, makes an ordinary claim of it, and chooses again if somebody else was faster.
 final class BestSeatReserver: Sendable {
@@ -9,7 +9,7 @@ final class BestSeatReserver: Sendable {
 
     private let caller: StoreCaller
     private let reserver: Reserver
-    private let halls: Mutex<[Bucket: Hall]> = Mutex([:])
+    private let halls: OutlinedMutex<[Bucket: Hall]> = OutlinedMutex([:])
     /// A caller never joins a read that has already begun, so a refusal was true at some moment during its call.
     private let batcher: Batcher<Hall, BestSeats, Result<Hall.Choice, StoreError>>
 
@@ -60,7 +60,6 @@ final class BestSeatReserver: Sendable {
         throw .busy(attempts: max(attempts, 1), strategy: strategy.name)
     }
 
-    @inline(never)
     private func hall(of item: String, in store: any SeatingStore) -> Hall {
         halls.withLock { halls in
             if let known = halls[.counted(item)] { return known }

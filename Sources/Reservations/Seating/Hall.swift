@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// This process's cache of one item's seats. Each batch of callers refreshes it from the store, and then chooses seats.
 final class Hall: Hashable, Sendable {
@@ -87,7 +87,7 @@ final class Hall: Hashable, Sendable {
 
     private let item: String
     private let store: any SeatingStore
-    private let state: Mutex<State> = Mutex(State())
+    private let state: OutlinedMutex<State> = OutlinedMutex(State())
 
     init(_ item: String, in store: any SeatingStore) {
         self.item = item
@@ -111,7 +111,7 @@ final class Hall: Hashable, Sendable {
         }
     }
 
-    func invalidate() { update { $0.nextCompleteRead = nil } }
+    func invalidate() { state.withLock { $0.nextCompleteRead = nil } }
 
     /// Records that the claim for these seats has ended. `taken` lists the seats that are known to be no longer free.
     func release(_ labels: [String], taken: [String], isConflict: Bool, isOffSale: Bool) {
@@ -129,9 +129,9 @@ final class Hall: Hashable, Sendable {
     private func readAndChoose(
         for members: [BatchMember<BestSeats>], _ choices: inout [Choice?], isComplete: Bool = false
     ) async throws(StoreError) {
-        let cursor = update { $0.beginRead() }
+        let cursor = state.withLock { $0.beginRead() }
         let availability = try await store.availability(ofSeats: item, since: isComplete ? nil : cursor)
-        let isApplied = update { state in
+        let isApplied = state.withLock { state in
             guard state.apply(availability) else { return false }
             Self.choose(for: members, &choices, in: &state, isComplete: availability.taken == nil)
             return true
@@ -140,15 +140,11 @@ final class Hall: Hashable, Sendable {
         // Keep the layout version from before the seats were read, so that the next read notices a change in between.
         let selector = SeatSelector(SeatLayout(try await store.seats(ofItem: item)))
         let complete = try await store.availability(ofSeats: item, since: nil)
-        update { state in
+        state.withLock { state in
             let isCurrent = state.replace(selector, layoutVersion: availability.layoutVersion, complete)
             Self.choose(for: members, &choices, in: &state, isComplete: isCurrent)
         }
     }
-
-    // Not inlined into the asynchronous functions, where a mutex may be unlocked on another thread's behalf.
-    @inline(never)
-    private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value { state.withLock { body(&$0) } }
 
     // MARK: Choosing
 

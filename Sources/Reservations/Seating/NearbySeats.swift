@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Finds the free seats around a seat, in halls whose locations are stored.
 final class NearbySeats: Sendable {
@@ -13,7 +13,7 @@ final class NearbySeats: Sendable {
     private static let maximumHalls: Int = 256
 
     private let store: any SeatingStore
-    private let halls: Mutex<[Bucket: Entry]> = Mutex([:])
+    private let halls: OutlinedMutex<[Bucket: Entry]> = OutlinedMutex([:])
 
     init(store: any SeatingStore) {
         self.store = store
@@ -39,7 +39,6 @@ final class NearbySeats: Sendable {
     }
 
     /// Returns the hall's cache entry, or `nil` if a recent read found no stored locations.
-    @inline(never)
     private func beginRead(of item: String) -> Entry? {
         halls.withLock { halls in
             guard let entry = halls[.counted(item)] else { return Entry() }
@@ -49,7 +48,6 @@ final class NearbySeats: Sendable {
         }
     }
 
-    @inline(never)
     private func save(_ entry: Entry, of item: String) {
         halls.withLock { halls in
             if halls.count >= Self.maximumHalls, let other = halls.keys.randomElement() { halls[other] = nil }

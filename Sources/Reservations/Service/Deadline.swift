@@ -1,3 +1,4 @@
+import Reactor
 import Synchronization
 
 /// Enforces the time limit of one call, whatever its strategy and its store are waiting for.
@@ -57,7 +58,7 @@ final class DeadlineTimer: Sendable {
         var count = 0
     }
 
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     @discardableResult
     func schedule(after delay: Duration, _ action: @escaping @Sendable () -> Void) -> Alarm {

@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Finds free seats near those that are taken. Callers who ask about one item at the same time share their reads.
 final class SeatAlternatives: Sendable {
@@ -14,7 +14,7 @@ final class SeatAlternatives: Sendable {
     private let largeItems: LargeItems = LargeItems()
 
     private final class LargeItems: Sendable {
-        let names: Mutex<Set<Bucket>> = Mutex([])
+        let names: OutlinedMutex<Set<Bucket>> = OutlinedMutex([])
     }
 
     init(store: any ReservationStore, stallTime: Duration) {

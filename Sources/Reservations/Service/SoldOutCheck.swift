@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Tells buyers that a cart is sold out, with one read for all who ask at the same time.
 ///
@@ -11,7 +11,7 @@ final class SoldOutCheck: Sendable {
     private let batcher: Batcher<Int, Claim, Result<ClaimPreview, StoreError>>
     /// The buckets that had too few units for their last claim. An item that was not on sale is represented by its
     /// counted bucket.
-    private let short = Mutex<Set<Bucket>>([])
+    private let short = OutlinedMutex<Set<Bucket>>([])
 
     init(store: any ReservationStore, stallTime: Duration) {
         batcher = Batcher { _ in

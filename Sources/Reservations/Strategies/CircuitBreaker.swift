@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Tells all claims of a strategy that Redis is unreachable. Otherwise each claim would find out only after its whole
 /// wait, and many claims would exceed the client's limit on waiters.
@@ -8,7 +8,7 @@ final class CircuitBreaker: Sendable {
         var isProbing = false
     }
 
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     /// Runs `body`, or returns `nil` if the breaker is open and another claim is already probing Redis.
     func run<Answer>(_ body: () async -> Answer) async -> Answer? {

@@ -1,5 +1,5 @@
+import Reactor
 import RedisLocks
-import Synchronization
 
 /// Writes batches with their leases' fencing tokens, and keeps slow writes from holding up other processes.
 ///
@@ -12,7 +12,7 @@ final class FencedWriter: Sendable {
         var overtaken: [Int] = []
     }
 
-    private let pacer: Mutex<WritePacer> = Mutex(WritePacer())
+    private let pacer: OutlinedMutex<WritePacer> = OutlinedMutex(WritePacer())
     private let mixesItems: Bool
 
     init(mixesItems: Bool) {
@@ -21,10 +21,10 @@ final class FencedWriter: Sendable {
 
     /// Call this before you request a lease. It returns at once unless this process is slow.
     func pace(_ batch: ClaimBatch) async {
-        guard let start = withPacer({ $0.nextStart }) else { return }
+        guard let start = pacer.withLock({ $0.nextStart }) else { return }
         let buckets: [Bucket] = batch.buckets
         // The wait ends early if a write under way turns out to be fast.
-        while withPacer({ $0.holdsBack(buckets) && .now < start || $0.isInGap(at: .now) }), !Task.isCancelled {
+        while pacer.withLock({ $0.holdsBack(buckets) && .now < start || $0.isInGap(at: .now) }), !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(10))
         }
     }
@@ -37,10 +37,10 @@ final class FencedWriter: Sendable {
         let start: ContinuousClock.Instant = .now
         let isSmall: Bool = batch.mode == .wait && batch.members.count < 4
         // Small batches that have queued behind a slow write would each add another one, so they are merged instead.
-        if isSmall, mixesItems, !batch.isAlone, batch.stallFactor == 1, withPacer({ $0.isInGap(at: start) }) {
+        if isSmall, mixesItems, !batch.isAlone, batch.stallFactor == 1, pacer.withLock({ $0.isInGap(at: start) }) {
             return Write(results: batch.fail(with: StoreError.leftOutOfBatch.with(.postponed)))
         }
-        let usual: Duration? = withPacer { pacer in
+        let usual: Duration? = pacer.withLock { pacer in
             // A batch that may be waiting for a row must not delay the buyers of other items.
             pacer.started(holdingBack: batch.mode == .wait ? batch.buckets : nil, at: start)
             return pacer.slowWriteTime
@@ -58,7 +58,7 @@ final class FencedWriter: Sendable {
         // A write that timed out on a locked row does not show that this process is slow.
         let wasAnswered: Bool = write.results.contains { $0.error == nil || $0.error?.detail == .leftOut }
         let time: Duration = wasAnswered ? .now - start : .zero
-        withPacer { $0.finished(after: time, stallTime: stallTime, at: .now) }
+        pacer.withLock { $0.finished(after: time, stallTime: stallTime, at: .now) }
         guard stallsAt <= .now else { return write }
         write.overtaken = write.results.indices.filter { write.results[$0].refusingFence != nil }
         // Only a lease that was lost is worth an alert, not one that we gave up.
@@ -73,12 +73,6 @@ final class FencedWriter: Sendable {
         // If Redis has lost its tokens, every further try is refused until they are raised.
         if let seen = results.compactMap(\.refusingFence).max() { await lease.raiseTokens(above: seen) }
         return results
-    }
-
-    // Not inlined into the asynchronous functions, where a mutex may be unlocked on another thread's behalf.
-    @inline(never)
-    private func withPacer<Value: Sendable>(_ body: (inout WritePacer) -> Value) -> Value {
-        pacer.withLock { body(&$0) }
     }
 }
 

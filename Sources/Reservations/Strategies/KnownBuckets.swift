@@ -1,11 +1,11 @@
-import Synchronization
+import Reactor
 
 /// A cache of the buckets that exist in the store. It cannot become stale, because buckets are never deleted.
 ///
 /// Only existing buckets get a lock. A Redis Cluster keeps each lock's fencing token for days, so buyers who send
 /// arbitrary names could otherwise fill the server.
 final class KnownBuckets: Sendable {
-    private let buckets = Mutex<Set<Bucket>>([])
+    private let buckets = OutlinedMutex<Set<Bucket>>([])
     /// The cache is emptied when it exceeds this size.
     private static let maximumCount = 100_000
 

@@ -1,5 +1,3 @@
-import Synchronization
-
 /// Prints one line for each event of the demo, and counts the events.
 final class Narrator: Sendable {
     struct Tally: Sendable {
@@ -14,7 +12,7 @@ final class Narrator: Sendable {
 
     private let start = ContinuousClock.now
     private let colours: Bool
-    private let tally = Mutex(Tally())
+    private let tally = OutlinedMutex(Tally())
 
     init(colours: Bool) {
         self.colours = colours
@@ -58,13 +56,11 @@ final class Narrator: Sendable {
         tally.withLock { $0.nodesKilled += 1 }
     }
 
-    @inline(never)  // `waits` and `waitsNoMore` surround an `await`: see scripts/check-thread-ids.
     func waits(_ name: String) {
         tally.withLock { _ = $0.waiting.insert(name) }
     }
 
     /// Call this whether or not the wait succeeded.
-    @inline(never)
     func waitsNoMore(_ name: String) {
         tally.withLock { _ = $0.waiting.remove(name) }
     }

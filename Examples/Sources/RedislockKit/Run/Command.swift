@@ -1,5 +1,4 @@
 import CSpawn
-import Synchronization
 
 #if canImport(Darwin)
     import Darwin
@@ -72,7 +71,7 @@ package final class Command: Sendable {
 
     private let line: CommandLineBytes
     private let variables: [String]
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     /// - Parameter variables: Entries of the form `NAME=value`, which override this process's environment.
     package init(_ line: CommandLineBytes, variables: [String]) {

@@ -1,5 +1,4 @@
 import Dispatch
-import Synchronization
 
 /// A dedicated thread for all the tasks that supervise the command of `redislock run`.
 ///
@@ -18,7 +17,7 @@ package final class OwnThread: TaskExecutor {
     }
 
     package static let shared = OwnThread()
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
     private let wakeUp = DispatchSemaphore(value: 0)
 
     private init() {

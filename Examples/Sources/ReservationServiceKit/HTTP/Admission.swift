@@ -1,10 +1,10 @@
-import Synchronization
+import RedislockKit
 
 /// Limits the number of requests in progress. Further requests are refused immediately, because they would only make
 /// all requests wait longer.
 package final class Admission: Sendable {
     private let size: Int
-    private let taken = Mutex(0)
+    private let taken = OutlinedMutex(0)
 
     /// The admission in which the current task's request has a slot.
     @TaskLocal private static var current: Admission?

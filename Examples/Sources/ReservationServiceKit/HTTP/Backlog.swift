@@ -1,4 +1,4 @@
-import Synchronization
+import RedislockKit
 
 /// Refuses a request for a hold while earlier ones have been waiting for too long, so that admitted requests are
 /// answered quickly. A fixed limit cannot do that, because the right number depends on the store's current speed.
@@ -16,7 +16,7 @@ package final class Backlog: Sendable {
     }
 
     private let maximumWait: Duration
-    private let arrivals = Mutex(Arrivals())
+    private let arrivals = OutlinedMutex(Arrivals())
 
     package init(maximumWait: Duration) {
         self.maximumWait = maximumWait

@@ -1,4 +1,4 @@
-import Synchronization
+import RedislockKit
 
 /// Limits each caller's rate of requests with a token bucket.
 package final class RateLimiter: Sendable {
@@ -9,7 +9,7 @@ package final class RateLimiter: Sendable {
 
     private let perSecond: Double
     private let burst: Double
-    private let buckets = Mutex<[String: Bucket]>([:])
+    private let buckets = OutlinedMutex<[String: Bucket]>([:])
     /// Bounds the table, because anybody can create any number of identities.
     private static let maximumCallers = 65_536
     /// The paths that are never limited: monitoring, and the page with its files. The page breaks if one file is

@@ -1,4 +1,4 @@
-import Synchronization
+import RedislockKit
 
 /// Cancels requests that time out. One task watches all of them, because a timer for each would cost as much as a short
 /// request.
@@ -10,7 +10,7 @@ final class RequestTimeout: Sendable {
     }
 
     private let limit: Duration
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     init(limit: Duration) {
         self.limit = limit

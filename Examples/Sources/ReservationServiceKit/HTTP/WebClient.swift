@@ -1,6 +1,6 @@
 import Foundation
 import NIOHTTP1
-import Synchronization
+import RedislockKit
 
 #if canImport(FoundationNetworking)
     import FoundationNetworking
@@ -97,7 +97,7 @@ package struct WebClient: Sendable {
 private final class Answers: NSObject, URLSessionDataDelegate, Sendable {
     typealias Answer = AsyncThrowingStream<WebClient.Part, any Error>.Continuation
 
-    private let open = Mutex<[Int: Answer]>([:])
+    private let open = OutlinedMutex<[Int: Answer]>([:])
 
     func begin(_ task: URLSessionTask, _ answer: Answer) {
         open.withLock { $0[task.taskIdentifier] = answer }

@@ -1,9 +1,9 @@
-import Synchronization
+import RedislockKit
 
 /// Limits the total number of event streams of all kinds. Each takes a connection, and buyers need connections too.
 final class ListenerRoom: Sendable {
     private let size: Int
-    private let taken = Mutex(0)
+    private let taken = OutlinedMutex(0)
 
     init(size: Int) {
         self.size = size

@@ -1,5 +1,5 @@
+import RedislockKit
 import Reservations
-import Synchronization
 
 /// This process's counters for each item, which the operator's page shows.
 package final class ItemCounters: Sendable {
@@ -16,9 +16,9 @@ package final class ItemCounters: Sendable {
     /// it.
     private static let maximumQueued = 200_000
 
-    private let items = Mutex<[String: Counts]>([:])
+    private let items = OutlinedMutex<[String: Counts]>([:])
     /// The item of each request in a waiting line, because verdicts name only the request.
-    private let queued = Mutex<[RequestName: String]>([:])
+    private let queued = OutlinedMutex<[RequestName: String]>([:])
 
     package init() {}
 

@@ -1,5 +1,5 @@
 import CoreMetrics
-import Synchronization
+import RedislockKit
 
 /// Collects this process's metrics, and writes them in the Prometheus text format.
 ///
@@ -32,7 +32,7 @@ package final class PrometheusRegistry: MetricsFactory, Sendable {
         var histograms: [Key: Histogram] = [:]
     }
 
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     package init() {}
 

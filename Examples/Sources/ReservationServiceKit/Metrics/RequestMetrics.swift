@@ -1,6 +1,6 @@
 import HTTPTypes
 import Metrics
-import Synchronization
+import RedislockKit
 
 /// Counts and times HTTP requests. The metrics are cached, because creating one takes longer than recording a value.
 final class RequestMetrics: Sendable {
@@ -10,7 +10,7 @@ final class RequestMetrics: Sendable {
         let status: Int
     }
 
-    private let metrics = Mutex<[Labels: (count: Counter, time: Timer)]>([:])
+    private let metrics = OutlinedMutex<[Labels: (count: Counter, time: Timer)]>([:])
 
     func record(method: HTTPRequest.Method, route: String, status: Int, duration: Duration) {
         let labels = Labels(method: method, route: route, status: status)

@@ -1,4 +1,4 @@
-import Synchronization
+import RedislockKit
 
 /// Records what happened to one request in the store, for response headers and logs.
 ///
@@ -14,7 +14,7 @@ package final class RequestNotes: Sendable {
         package var isReplayed = false
     }
 
-    private let state = Mutex(Values())
+    private let state = OutlinedMutex(Values())
 
     @TaskLocal package static var current: RequestNotes?
 

@@ -2,7 +2,7 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import Synchronization
+import RedislockKit
 
 /// An HTTP/1.1 client with a pool of connections to one service. Foundation's client is slower than the service under
 /// test.
@@ -24,7 +24,7 @@ package final class KeptConnections: Sendable {
     private let authority: String
     private let base: String
     private let most: Int
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     /// Fails unless the URL is plain HTTP, without a user or a query.
     package init?(_ url: String, most: Int) {

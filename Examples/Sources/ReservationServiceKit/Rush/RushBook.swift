@@ -1,4 +1,4 @@
-import Synchronization
+import RedislockKit
 
 /// The thread-safe record of what happens to the virtual buyers.
 final class RushBook: Sendable {
@@ -13,7 +13,7 @@ final class RushBook: Sendable {
         var isOver = false
     }
 
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     var progress: RushProgress { state.withLock { $0.progress } }
 

@@ -1,5 +1,5 @@
+import RedislockKit
 import Reservations
-import Synchronization
 
 /// One version of the catalogue as JSON. Each document is cached, because every open page requests it every few
 /// seconds.
@@ -22,7 +22,7 @@ final class CatalogueDocuments: Sendable {
 
     private let catalogue: Catalogue
     private let settings: ServiceSettings
-    private let written = Mutex<[Key: Document]>([:])
+    private let written = OutlinedMutex<[Key: Document]>([:])
 
     init(_ catalogue: Catalogue, settings: ServiceSettings) {
         self.catalogue = catalogue

@@ -1,12 +1,12 @@
+import RedislockKit
 import Reservations
-import Synchronization
 
 /// Reads the layouts of halls as JSON. Concurrent requests share one read of the store.
 final class LayoutReader: Sendable {
     private typealias Reading = SharedReading<(document: CatalogueDocuments.Document, seats: Int)>
 
     private let offer: Offer
-    private let readings: Mutex<[String: Reading]> = Mutex([:])
+    private let readings: OutlinedMutex<[String: Reading]> = OutlinedMutex([:])
 
     init(offer: Offer) {
         self.offer = offer

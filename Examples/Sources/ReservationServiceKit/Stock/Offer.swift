@@ -1,7 +1,7 @@
 import Logging
 import RedisLocks
+import RedislockKit
 import Reservations
-import Synchronization
 
 /// The current catalogue, and the reservation service that uses each item's strategy.
 final class Offer: Sendable {
@@ -17,7 +17,7 @@ final class Offer: Sendable {
     let store: any ShopStore
     private let settings: ServiceSettings
     private let strategies: [StrategyName: Strategy]
-    private let state: Mutex<State>
+    private let state: OutlinedMutex<State>
 
     init(
         settings: ServiceSettings, store: any ShopStore, locks: RedisLocks, line: WaitingLine, observer: ShopObserver,
@@ -33,7 +33,7 @@ final class Offer: Sendable {
         configuration.strategies = Self.strategies(of: catalogue, among: strategies)
         let service = try ReservationService(store: store, configuration: configuration, logger: logger)
         let documents = CatalogueDocuments(catalogue, settings: settings)
-        state = Mutex(State(catalogue: catalogue, documents: documents, service: service))
+        state = OutlinedMutex(State(catalogue: catalogue, documents: documents, service: service))
         self.store = store
         self.settings = settings
         self.strategies = strategies

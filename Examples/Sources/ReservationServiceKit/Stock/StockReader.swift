@@ -1,5 +1,5 @@
+import RedislockKit
 import Reservations
-import Synchronization
 
 /// The sums over an item's buckets.
 struct StockTotals: Sendable {
@@ -34,8 +34,8 @@ final class StockReader: Sendable {
     static let fewBuckets = 5_000
 
     private let offer: Offer
-    private let items = Mutex<[String: SharedReading<[BucketState]>]>([:])
-    private let sums = Mutex<[String: SharedReading<StockTotals>]>([:])
+    private let items = OutlinedMutex<[String: SharedReading<[BucketState]>]>([:])
+    private let sums = OutlinedMutex<[String: SharedReading<StockTotals>]>([:])
     private let all: SharedReading<[String: StockTotals]>
 
     init(offer: Offer) {

@@ -1,12 +1,12 @@
 import Foundation
+import RedislockKit
 import Reservations
-import Synchronization
 
 /// Estimates the store's clock from the times in its responses. Holds expire by that clock, which may be on another
 /// machine.
 package final class StoreClock: Sendable {
     /// The seconds to add to our time.
-    private let difference = Mutex(0.0)
+    private let difference = OutlinedMutex(0.0)
 
     package init() {}
 

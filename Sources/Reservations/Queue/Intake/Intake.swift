@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Writes this process's new requests for one partition to the store, and then to the queue.
 ///
@@ -54,7 +54,7 @@ private struct IntakeWriter: Sendable {
 
     private final class Appended: Sendable {
         static let maximum: Int = 4_096
-        let numbers: Mutex<[RequestName: Int64]> = Mutex([:])
+        let numbers: OutlinedMutex<[RequestName: Int64]> = OutlinedMutex([:])
     }
 
     let partition: Int

@@ -1,4 +1,4 @@
-import Synchronization
+import Reactor
 
 /// Tracks the calls of this process that are submitting or withdrawing a queued request. The store cannot distinguish
 /// calls of one process with the same request name, so one call could otherwise withdraw the request that another has
@@ -11,7 +11,7 @@ final class SubmissionTracker: Sendable {
         var deferredAsker: Int64?
     }
 
-    private let counts = Mutex<[RequestName: Count]>([:])
+    private let counts = OutlinedMutex<[RequestName: Count]>([:])
 
     private func count(_ name: RequestName, _ change: (inout Count) -> Void) -> Count {
         counts.withLock { counts in

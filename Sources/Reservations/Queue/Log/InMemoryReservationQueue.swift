@@ -1,5 +1,5 @@
+import Reactor
 import ServiceLifecycle
-import Synchronization
 
 /// A queue that keeps its entries in the memory of one process, for tests.
 ///
@@ -31,7 +31,7 @@ public final class InMemoryReservationQueue: ReservationQueue, Service {
         var fault: (@Sendable (Method) async -> QueueError?)?
     }
 
-    private let state = Mutex(State())
+    private let state = OutlinedMutex(State())
 
     /// Creates a queue that has no entries.
     public init() {}

@@ -1,13 +1,13 @@
 import Hiredis
 import Logging
-import Synchronization
+import Reactor
 
 /// The Pub/Sub subscriptions to the progress that the owners of partitions announce.
 final class QueueChannels: Sendable {
     private let router: RedisRouter
     private let logger: Logger
     /// Whether the server's refusal was logged.
-    private let isRefused = Mutex(false)
+    private let isRefused = OutlinedMutex(false)
 
     init(router: RedisRouter, logger: Logger) {
         self.router = router

@@ -3,7 +3,6 @@ import Logging
 import Reactor
 import RedisLocks
 import ServiceLifecycle
-import Synchronization
 
 /// A queue for a ``WaitingLine`` that keeps each partition in a Redis stream.
 ///
@@ -56,7 +55,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     private let router: RedisRouter
     private let channels: QueueChannels
     /// The server's clock for each partition. In a Cluster, partitions may be on different servers.
-    private let clocks = Mutex<[Int: ServerClock]>([:])
+    private let clocks = OutlinedMutex<[Int: ServerClock]>([:])
 
     /// Creates a queue for the Redis server at a URL.
     ///

@@ -1,5 +1,5 @@
 import HeapModule
-import Synchronization
+import Reactor
 
 /// Tracks the callers that wait in this process, and sends them their positions and decisions.
 ///
@@ -23,13 +23,13 @@ package final class TicketBoard: Sendable {
     private typealias Leaver = (name: RequestName, partition: Int, id: UInt64)
 
     /// Access the state only through ``withState(_:)``, which first removes the `leavers`.
-    private let state: Mutex<State>
+    private let state: OutlinedMutex<State>
     /// The callers that have stopped waiting, which `onTermination` adds. That handler may run while a thread that
     /// holds the state's lock wakes the same task, so it must never wait for that lock.
-    private let leavers = Mutex<[Leaver]>([])
+    private let leavers = OutlinedMutex<[Leaver]>([])
 
     init(partitions: Int) {
-        state = Mutex(State(lines: Array(repeating: LineState(), count: partitions)))
+        state = OutlinedMutex(State(lines: Array(repeating: LineState(), count: partitions)))
     }
 
     private func withState<Result>(_ body: (inout State) -> sending Result) -> sending Result {

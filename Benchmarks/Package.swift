@@ -72,12 +72,17 @@ let package = Package(
                 .product(name: "RedisLocks", package: "swift-redis-locks"),
             ]
         ),
+        .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
         .testTarget(
             name: "BenchKitTests",
-            dependencies: ["BenchKit", "CRawRedis", "StoreStatements", "SuiteSupport", "TestSupport"]),
+            dependencies: ["BenchKit", "CRawRedis", "CTestDefaults", "StoreStatements", "SuiteSupport", "TestSupport"]),
     ],
     swiftLanguageModes: [.v6]
 )
+
+#if compiler(<6.3)
+    package.targets.first { $0.name == "CTestDefaults" }?.cSettings = [.define("SERIAL_TESTS")]
+#endif
 
 // Only `scripts/bench --micro` needs this dependency, whose plugin takes longer to build than everything else.
 if Context.environment["REDIS_LOCKS_MICRO"] != nil {

@@ -169,6 +169,10 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
+#if compiler(<6.3)
+    package.targets.first { $0.name == "CTestDefaults" }?.cSettings = [.define("SERIAL_TESTS")]
+#endif
+
 // scripts/test builds only the tests that it will run. It lists their targets, and the files to leave out as TARGET/PATH.
 if let wanted = Context.environment["REDIS_LOCKS_ONLY_TESTS"]?.split(separator: ",").map(String.init) {
     package.targets.removeAll { $0.type == .test && !wanted.contains($0.name) }

@@ -34,6 +34,7 @@ let package = Package(
     traits: [
         .trait(name: "TLS", description: "Connects to rediss:// addresses by OpenSSL: needs libssl-dev.")
     ],
+    // These bounds are those of the libraries. The tests need swift-log 1.7.0 and swift-distributed-tracing 1.3.0.
     dependencies: [
         .package(url: "https://github.com/apple/swift-collections", from: "1.1.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.1.0"),

@@ -207,6 +207,8 @@ require_packages() {
                 formulae+=(libpq)
                 ;;
             postgresql)
+                # The tests pause the server's sessions with pkill, which macOS always has.
+                command -v pkill >/dev/null || missing+=(procps)
                 # The server's programs, which Debian keeps out of the PATH.
                 if command -v initdb >/dev/null && command -v postgres >/dev/null; then continue; fi
                 compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null && continue

@@ -125,7 +125,7 @@ int counters_work(void) { return 1; }
 #else
 
 counters counters_now(void) {
-    counters nothing = {0, 0, 0, 0, 0, 0, 0, 0};
+    counters nothing = {0};
     return nothing;
 }
 

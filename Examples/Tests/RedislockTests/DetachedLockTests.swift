@@ -45,7 +45,7 @@ struct DetachedLockTests {
             let refused = try await job.ask("acquire --ttl 20m")
             #expect(refused.status == 64 && refused.errors.contains("redislock run"), "\(refused)")
             let unwritten = try await Tool.run(
-                .name("sh"), ["-c", "'\(Tool.path)' acquire --key job >/dev/full"], environment: job.environment)
+                .name("sh"), ["-c", "'\(Tool.path)' acquire --key job 1</dev/null"], environment: job.environment)
             #expect(try unwritten.status == 70 && job.server.command("EXISTS", "job") == "0", "\(unwritten)")
             #expect(try await job.ask("acquire --maximum-ttl 2h").status == 0)
             #expect(try #require(Int(job.server.command("TTL", "job"))) > 6000)

@@ -94,7 +94,7 @@ struct RunTests {
                 exec "$0" run --node "$1" --key bytes \(Tool.patience) -- printf %s "$(printf '\\377\\001')" | od -An -tx1
                 """
             let raw = try await Tool.run(.name("sh"), ["-c", script, "\(Tool.path)", server.url])
-            #expect(raw.output.split(separator: " ").map { $0.filter { !$0.isNewline } } == ["ff", "01"])
+            #expect(raw.output.split { $0.isWhitespace } == ["ff", "01"])
         }
     }
 

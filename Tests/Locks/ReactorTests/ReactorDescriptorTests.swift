@@ -101,18 +101,21 @@ struct ReactorDescriptorTests {
         }
     }
 
-    @Test("A hang-up on a watch without interests is reported once and does not make the reactor spin")
-    func hangUpWithoutInterest() async throws {
-        try await withReactor { reactor in
-            let pipe = try TestPipe()
-            let log = Record<Readiness>()
-            await reactor.perform { _ = reactor.watch(pipe.readEnd, handler: Handler { log.append($0) }) }
-            pipe.closeWriteEnd()
-            #expect(await log.wait(for: 1) == [[.readable, .writable]])
-            #expect(try await reactor.wakeUps(during: .milliseconds(100)) <= 1)
-            #expect(log.elements.count == 1)
+    // On macOS, `poll` reports a hang-up only if an event was asked for.
+    #if os(Linux)
+        @Test("A hang-up on a watch without interests is reported once and does not make the reactor spin")
+        func hangUpWithoutInterest() async throws {
+            try await withReactor { reactor in
+                let pipe = try TestPipe()
+                let log = Record<Readiness>()
+                await reactor.perform { _ = reactor.watch(pipe.readEnd, handler: Handler { log.append($0) }) }
+                pipe.closeWriteEnd()
+                #expect(await log.wait(for: 1) == [[.readable, .writable]])
+                #expect(try await reactor.wakeUps(during: .milliseconds(100)) <= 1)
+                #expect(log.elements.count == 1)
+            }
         }
-    }
+    #endif
 
     @Test(
         "A descriptor closed while it is watched is reported as invalid and dropped, and does not make the reactor spin"

@@ -186,35 +186,36 @@ struct ReactorLifeTests {
         }
     }
 
-    @Test("writing to a closed pipe on the reactor is an error code, not a signal")
-    func brokenPipe() async {
-        await #expect(processExitsWith: .success) {
-            signal(SIGPIPE, SIG_DFL)
-            let reactor = try Reactor()
-            let pipe = try TestPipe()
-            pipe.closeReadEnd()
-            let code = await reactor.perform {
-                var byte: UInt8 = 0
-                return write(pipe.writeEnd, &byte, 1) < 0 ? errno : 0
+    // macOS sends a pipe's SIGPIPE to the process, so a thread's mask does not block it.
+    #if os(Linux)
+        @Test("writing to a closed pipe on the reactor is an error code, not a signal")
+        func brokenPipe() async {
+            await #expect(processExitsWith: .success) {
+                signal(SIGPIPE, SIG_DFL)
+                let reactor = try Reactor()
+                let pipe = try TestPipe()
+                pipe.closeReadEnd()
+                let code = await reactor.perform {
+                    var byte: UInt8 = 0
+                    return write(pipe.writeEnd, &byte, 1) < 0 ? errno : 0
+                }
+                #expect(code == EPIPE)
+                await reactor.stopAndWait()
             }
-            #expect(code == EPIPE)
-            await reactor.stopAndWait()
+            // The control: the same write elsewhere is the end of the process.
+            await #expect(processExitsWith: .signal(SIGPIPE)) {
+                signal(SIGPIPE, SIG_DFL)
+                let pipe = try TestPipe()
+                pipe.closeReadEnd()
+                pipe.write()
+            }
         }
-        // The control: the same write elsewhere is the end of the process.
-        await #expect(processExitsWith: .signal(SIGPIPE)) {
-            signal(SIGPIPE, SIG_DFL)
-            let pipe = try TestPipe()
-            pipe.closeReadEnd()
-            pipe.write()
-        }
-    }
+    #endif
 
     @Test("signals that interrupt poll are tolerated, and fire no timer early")
     func interrupted() async throws {
         try await withReactor { reactor in
-            var action = sigaction()
-            action.__sigaction_handler.sa_handler = { _ in }
-            try #require(sigaction(SIGUSR1, &action, nil) == 0)
+            signal(SIGUSR1) { _ in }
             let log = Record<String>()
             let thread = await reactor.perform {
                 _ = reactor.schedule(at: reactor.now + .seconds(3600)) { log.append("early") }

@@ -32,15 +32,11 @@ enum Tool {
 
     /// The build puts the executable next to the test bundle.
     static let path: FilePath = {
-        #if os(Linux)
-            var buffer = [CChar](repeating: 0, count: 4096)
-            let count = readlink("/proc/self/exe", &buffer, buffer.count)
-            let own = FilePath(
-                String(decoding: buffer[..<max(0, count)].map { UInt8(bitPattern: $0) }, as: UTF8.self))
-        #else
-            let own = FilePath(CommandLine.arguments[0])
-        #endif
-        return own.removingLastComponent().appending("redislock")
+        do {
+            return try FilePath(SupervisedProcess.sibling("redislock"))
+        } catch {
+            fatalError("\(error)")
+        }
     }()
 
     /// Generous timeouts for a shell command line. A busy machine may exceed the default of half a second per request.

@@ -181,11 +181,10 @@ enum Program {
 
     /// The build puts the executable next to the test bundle.
     static let path: String = {
-        #if os(Linux)
-            let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
-        #else
-            let own = CommandLine.arguments[0]
-        #endif
-        return URL(fileURLWithPath: own).deletingLastPathComponent().appendingPathComponent("reservation-service").path
+        do {
+            return try SupervisedProcess.sibling("reservation-service")
+        } catch {
+            fatalError("\(error)")
+        }
     }()
 }

@@ -70,6 +70,19 @@ enum POSIX {
         }
     }
 
+    /// Waits until all writers have closed a non-blocking FIFO. Returns `false` if `limit` passes first.
+    static func waitForLastWriter(of fifo: CInt, within limit: Duration) -> Bool {
+        let deadline: ContinuousClock.Instant = .now + limit
+        var byte: UInt8 = 0
+        // On macOS, `poll` does not report the end of a FIFO, but `read` does.
+        while read(fifo, &byte, 1) != 0 {
+            let left: Int = (deadline - .now).milliseconds
+            guard left > 0 else { return false }
+            _ = waitReadable(fifo, milliseconds: CInt(min(left, 20)))
+        }
+        return true
+    }
+
     /// Reads the available bytes. The result is empty at the end of the stream.
     static func receive(from descriptor: CInt, atMost limit: Int = 65536) throws(TestSupportError) -> [UInt8] {
         var buffer = [UInt8](repeating: 0, count: limit)

@@ -128,7 +128,11 @@ package final class ProcessSupervisor: Sendable {
     package func signalChildren(_ name: String) throws(TestSupportError) {
         try state.withLock { state throws(TestSupportError) in
             guard state.child != 0 else { throw TestSupportError("No program runs that could have children.") }
-            _ = try Self.ask("CHILDREN \(name)", state.control)
+            let status: CInt = try Self.ask("CHILDREN \(name)", state.control)
+            // Status 1 means that there are no children.
+            guard status <= 1 else {
+                throw TestSupportError("pkill -\(name) ended with status \(status). If it is missing, install procps.")
+            }
         }
     }
 
@@ -136,7 +140,7 @@ package final class ProcessSupervisor: Sendable {
     package func waitForExit(within limit: Duration) throws(TestSupportError) -> CInt? {
         try state.withLock { state throws(TestSupportError) -> CInt? in
             guard state.child != 0 else { throw TestSupportError("No program runs that could end.") }
-            guard POSIX.waitReadable(state.lifeline, milliseconds: CInt(limit.milliseconds)) else { return nil }
+            guard POSIX.waitForLastWriter(of: state.lifeline, within: limit) else { return nil }
             close_(state.lifeline)
             state.lifeline = -1
             state.child = 0

@@ -55,6 +55,14 @@ uninterrupted() {
     "$@"
 }
 
+# exec_interruptible COMMAND...: like exec, in a background job. Such a job would otherwise ignore SIGINT and SIGQUIT.
+exec_interruptible() {
+    trap - INT QUIT
+    ((BASH_VERSINFO[0] < 5)) || exec "$@"
+    # In the old bash of macOS, `trap` cannot restore these signals.
+    exec perl -e '$SIG{INT} = $SIG{QUIT} = "DEFAULT"; exec @ARGV' /usr/bin/env "$@"
+}
+
 # Flushes build output to disk. Otherwise it would be written while servers run, and would stall them on a slow disk.
 settle_disk() {
     if command -v timeout >/dev/null; then timeout 300 sync || true; else sync; fi
@@ -127,12 +135,11 @@ swift_build() {
     trap 'end_build TERM' TERM
     trap 'end_build HUP' HUP
     # Run in the background, because a trap waits until a foreground command has ended. By default, a background command
-    # would ignore SIGINT and have no standard input.
+    # would have no standard input.
     (
-        trap - INT QUIT
         # If sent to the whole process group, these signals would kill `swift build` but leave its compilers running.
         trap '' TERM HUP
-        exec swift build "${build_system[@]}" "$@"
+        exec_interruptible swift build "${build_system[@]}" "$@"
     ) <&0 2>&1 | (
         trap '' INT TERM HUP
         without_build_noise

@@ -33,11 +33,7 @@ if [[ $# -gt 0 ]]; then
 fi
 # A test keeps one core busy, so two processes run half of the tests each.
 status=0
-(
-    # A background job would otherwise ignore Ctrl-C.
-    trap - INT
-    BROWSER_HALF=1 exec "${run[@]}"
-) >"$environment/second-half" 2>&1 &
+(exec_interruptible env BROWSER_HALF=1 "${run[@]}") >"$environment/second-half" 2>&1 &
 BROWSER_HALF=0 "${run[@]}" || status=$?
 wait "$!" || status=$?
 cat "$environment/second-half"

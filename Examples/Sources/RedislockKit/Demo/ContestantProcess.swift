@@ -30,6 +30,7 @@ extension DemoStage {
                 name, "is FROZEN (SIGSTOP) while holding the lock, and cannot renew its lease of \(ttl.forPeople)")
             let mine = ledger.tokens.last
             try child.send(.suspend)
+            child.signalCommand(SIGSTOP)
             do {
                 while ledger.tokens.last == mine { try await Task.sleep(for: .milliseconds(20)) }
                 narrator.say(name, "is resumed (SIGCONT), unaware that someone else has taken the lock meanwhile")
@@ -37,8 +38,7 @@ extension DemoStage {
                 // The demo was interrupted. The process must still be resumed.
             }
             // Resume the command first, because `redislock` would kill it before its late write.
-            let command = ProcessTree.now().descendants(of: child.pid)
-            if command.count(where: { $0.send(SIGCONT) }) == 0 || Task.isCancelled { try child.send(.resume) }
+            if !child.signalCommand(SIGCONT) || Task.isCancelled { try child.send(.resume) }
         }
         tellLoss(name, end)
     }
@@ -61,8 +61,17 @@ extension DemoStage {
         """
 
     private struct Child {
-        let pid: pid_t
+        /// The process id of the shell that runs under the lock, once it has printed it.
+        var command: pid_t?
+        /// Sends a signal to `redislock`.
         let send: (Signal) throws -> Void
+
+        /// Returns `false` if the command has already ended.
+        @discardableResult
+        func signalCommand(_ signal: CInt) -> Bool {
+            guard let command else { return false }
+            return kill(command, signal) == 0
+        }
     }
 
     /// Runs `redislock run` around a script, and narrates what the script prints.
@@ -74,7 +83,7 @@ extension DemoStage {
         defer { narrator.waitsNoMore(name) }
         let start = ContinuousClock.now
         var options = PlatformOptions()
-        // In its own process group, the child can be suspended as a whole, and Ctrl-C reaches it only through us.
+        // In its own process group, the child can be killed as a whole, and Ctrl-C reaches it only through us.
         options.processGroupID = 0
         options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
         let run =
@@ -87,14 +96,13 @@ extension DemoStage {
             platformOptions: options,
             input: .inputWriter, output: .sequence, error: .combinedWithOutput
         ) { execution in
-            let child = Child(pid: execution.processIdentifier.value) {
-                try execution.send(signal: $0, toProcessGroup: true)
-            }
+            var child: Child = Child { try execution.send(signal: $0, toProcessGroup: false) }
             var token: Int64 = 0
             for try await line in execution.standardOutput.strings() {
                 let words = line.split(separator: " ")
                 let value = words.count == 2 ? Int64(words[1]) : nil
                 switch (words.first, value) {
+                case ("pid", .some(let value)): child.command = pid_t(exactly: value)
                 case ("holds", .some(let value)):
                     token = value
                     narrator.holds(name, token: value, waited: ContinuousClock.now - start)

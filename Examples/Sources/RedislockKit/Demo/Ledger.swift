@@ -56,6 +56,7 @@ struct Ledger: Sendable {
         cd '\(folder)' || exit 1
         token=$REDISLOCK_FENCING_TOKEN
         echo "$token" >> tokens
+        echo "pid $$"
         echo "holds $token"
         number=$(cat number)
         sleep \(Double(hold.wholeMilliseconds) / 1000)

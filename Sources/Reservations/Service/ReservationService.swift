@@ -7,7 +7,7 @@ import ServiceLifecycle
 /// let service = try ReservationService(store: store, logger: logger)
 /// let hold = try await service.reserve([Line(.seat("concert", "A12"))], for: "buyer-7", key: "click-1")
 /// // The buyer pays, outside any transaction.
-/// _ = try await service.confirm(hold.id, for: "buyer-7", key: paymentID)
+/// try await service.confirm(hold.id, for: "buyer-7", key: paymentID)
 /// ```
 ///
 /// A purchase has three steps: you hold the units, the buyer pays, and you confirm the hold. Nothing is locked during
@@ -78,6 +78,26 @@ public final class ReservationService: Service, Sendable {
         bestSeats = BestSeatReserver(caller: caller, reserver: reserver)
         resolver = Resolver(caller: caller, alternatives: reserver.alternatives)
         names = NameValidator(store: store)
+    }
+
+    /// Creates a service that reserves all items with one strategy, and has the default configuration otherwise.
+    ///
+    /// ```swift
+    /// let service = try ReservationService(store: store, strategy: .locked(locks))
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - store: the store for stock, reservations and the ledger.
+    ///   - strategy: the value of ``Configuration/strategy``.
+    ///   - logger: the logger for the service's messages. By default, nothing is logged.
+    /// - Throws: the same errors as ``init(store:configuration:logger:)``.
+    public convenience init(
+        store: any ReservationStore, strategy: Strategy,
+        logger: Logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
+    ) throws(ReservationError) {
+        var configuration: Configuration = Configuration()
+        configuration.strategy = strategy
+        try self.init(store: store, configuration: configuration, logger: logger)
     }
 
     /// Creates a service that differs from another one only in the strategies of its items.
@@ -288,6 +308,7 @@ public final class ReservationService: Service, Sendable {
     ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
+    @discardableResult
     public func confirm(
         _ id: ReservationID, for holder: String, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
@@ -312,6 +333,7 @@ public final class ReservationService: Service, Sendable {
     ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
+    @discardableResult
     public func cancel(
         _ id: ReservationID, for holder: String, key: String? = nil
     ) async throws(ReservationError) -> Reservation {

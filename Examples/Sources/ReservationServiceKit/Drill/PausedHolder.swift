@@ -48,7 +48,7 @@ package struct PausedHolder: Sendable {
             let held = try await RequestNotes.$current.withValue(notes) {
                 try await service.reserve([Line(.counted(item))], for: holder, key: "drill")
             }
-            _ = try await service.cancel(held.id, for: holder)
+            try await service.cancel(held.id, for: holder)
             Console.print("HELD \(notes.values.fencingToken ?? 0) \(notes.values.staleFences)")
         }
         await store.store.close()

@@ -89,7 +89,7 @@ package struct StaleFenceDrill: Sendable {
         let held = try await RequestNotes.$current.withValue(notes) {
             try await shop.service.reserve([Line(.counted(item))], for: holder, key: "drill")
         }
-        _ = try await shop.service.cancel(held.id, for: holder)
+        try await shop.service.cancel(held.id, for: holder)
         return notes.values.fencingToken ?? 0
     }
 }

@@ -23,8 +23,8 @@ struct ResolverTests {
             try $0.answerOnce("+fine\r\n")
         } _: { peer in
             let url = "redis://several.test:\(peer.port)"
-            // No server listens on the first two addresses.
-            try await withClient(url, lookup: { _ in .success(["127.0.0.2", "::1", "127.0.0.1"]) }) { client in
+            // No server listens on the first two addresses. 127.0.0.2 would not do, because macOS ignores it.
+            try await withClient(url, lookup: { _ in .success(["0::1", "::1", "127.0.0.1"]) }) { client in
                 let health = await client.recordHealth()
                 let reply = try await client.command("GET", "x")
                 #expect(reply == .status("fine"))

@@ -13,9 +13,11 @@ struct LoopbackPortTests {
     @Test("another process gets none of the ports that this process has taken")
     func otherProcess() async throws {
         let ours = try (0..<600).map { _ in try LoopbackPort.findFree() }
-        await #expect(processExitsWith: .success) { [ours = ours as [UInt16]] in
-            let theirs = try (0..<600).map { _ in try LoopbackPort.findFree() }
-            #expect(Set(ours).isDisjoint(with: theirs))
+        let child = try await #require(processExitsWith: .success, observing: [\.standardOutputContent]) {
+            for _ in 0..<600 { printUnbuffered("\(try LoopbackPort.findFree()) ") }
         }
+        let theirs = child.output.split(separator: " ").compactMap { UInt16($0) }
+        #expect(theirs.count == 600)
+        #expect(Set(ours).isDisjoint(with: theirs))
     }
 }

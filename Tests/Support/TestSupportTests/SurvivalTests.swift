@@ -7,42 +7,36 @@ import Testing
 struct SurvivalTests {
     @Test("no server survives a test process that was killed by SIGKILL")
     func killedParent() async throws {
-        try await withTemporaryDirectory { folder in
-            let note = "\(folder)/note"
-            await #expect(processExitsWith: .signal(SIGKILL)) { [note = note as String] in
-                let servers = try (RedisTestServer(), RedisTestServer(), RedisTestServer())
-                // A stopped server must be killed too, and a server that is already gone must cause no error.
-                try servers.1.pause()
-                try servers.2.kill()
-                let line = [servers.0, servers.1].map { "\($0.processIdentifier) \($0.folder)" }.joined(separator: "\n")
-                try writeText(line, to: note)
-                withExtendedLifetime(servers) { _ = kill(getpid(), SIGKILL) }
-            }
-            let lines = try readText(note).split(separator: "\n")
-            #expect(lines.count == 2)
-            for line in lines {
-                let words = line.split(separator: " ")
-                let pid = try #require(words.first.flatMap { pid_t($0) })
-                let path = try String(#require(words.last))
-                try await waitUntil("server \(pid) is gone") { !processExists(pid) }
-                try await waitUntil("folder \(path) is gone") { access(path, F_OK) != 0 }
-            }
+        let child = try await #require(processExitsWith: .signal(SIGKILL), observing: [\.standardOutputContent]) {
+            let servers = try (RedisTestServer(), RedisTestServer(), RedisTestServer())
+            // A stopped server must be killed too, and a server that is already gone must cause no error.
+            try servers.1.pause()
+            try servers.2.kill()
+            let line = [servers.0, servers.1].map { "\($0.processIdentifier) \($0.folder)" }.joined(separator: "\n")
+            printUnbuffered(line)
+            withExtendedLifetime(servers) { _ = kill(getpid(), SIGKILL) }
+        }
+        let lines = child.output.split(separator: "\n")
+        #expect(lines.count == 2)
+        for line in lines {
+            let words = line.split(separator: " ")
+            let pid = try #require(words.first.flatMap { pid_t($0) })
+            let path = try String(#require(words.last))
+            try await waitUntil("server \(pid) is gone") { !processExists(pid) }
+            try await waitUntil("folder \(path) is gone") { access(path, F_OK) != 0 }
         }
     }
 
     @Test("no supervised program survives a test process that was killed by SIGKILL")
     func killedParentOfProgram() async throws {
-        try await withTemporaryDirectory { folder in
-            let note = "\(folder)/note"
-            await #expect(processExitsWith: .signal(SIGKILL)) { [note = note as String] in
-                let program = try SupervisedProcess("/bin/sleep", ["1000"])
-                try await program.pause()
-                try writeText("\(program.processIdentifier)", to: note)
-                withExtendedLifetime(program) { _ = kill(getpid(), SIGKILL) }
-            }
-            let pid = try #require(pid_t(try readText(note)))
-            try await waitUntil("program \(pid) is gone") { !processExists(pid) }
+        let child = try await #require(processExitsWith: .signal(SIGKILL), observing: [\.standardOutputContent]) {
+            let program = try SupervisedProcess("/bin/sleep", ["1000"])
+            try await program.pause()
+            printUnbuffered("\(program.processIdentifier)")
+            withExtendedLifetime(program) { _ = kill(getpid(), SIGKILL) }
         }
+        let pid = try #require(pid_t(child.output))
+        try await waitUntil("program \(pid) is gone") { !processExists(pid) }
     }
 
     #if os(Linux)
@@ -75,20 +69,17 @@ struct SurvivalTests {
 
     @Test("no PostgreSQL server survives a test process that was killed by SIGKILL, even if its sessions are paused")
     func killedParentOfPostgreSQL() async throws {
-        try await withTemporaryDirectory { folder in
-            let note = "\(folder)/note"
-            await #expect(processExitsWith: .signal(SIGKILL)) { [note = note as String] in
-                let cluster = try PostgreSQLTestCluster()
-                try cluster.pause()
-                try writeText("\(cluster.processIdentifier) \(cluster.folder)", to: note)
-                withExtendedLifetime(cluster) { _ = kill(getpid(), SIGKILL) }
-            }
-            let words = try readText(note).split(separator: " ")
-            let pid = try #require(words.first.flatMap { pid_t($0) })
-            let path = try String(#require(words.last))
-            try await waitUntil("server \(pid) is gone") { !processExists(pid) }
-            try await waitUntil("folder \(path) is gone") { access(path, F_OK) != 0 }
+        let child = try await #require(processExitsWith: .signal(SIGKILL), observing: [\.standardOutputContent]) {
+            let cluster = try PostgreSQLTestCluster()
+            try cluster.pause()
+            printUnbuffered("\(cluster.processIdentifier) \(cluster.folder)")
+            withExtendedLifetime(cluster) { _ = kill(getpid(), SIGKILL) }
         }
+        let words = child.output.split(separator: " ")
+        let pid = try #require(words.first.flatMap { pid_t($0) })
+        let path = try String(#require(words.last))
+        try await waitUntil("server \(pid) is gone") { !processExists(pid) }
+        try await waitUntil("folder \(path) is gone") { access(path, F_OK) != 0 }
     }
 
     @Test("PostgreSQL restarts on the same port, and cleanUp removes its process and its folder")

@@ -94,14 +94,14 @@ releases() {
 # Swift and git are the only tools that the user must install beforehand.
 require_swift() {
     command -v swift >/dev/null ||
-        die "Swift is missing. Install Swift 6.2 or newer from https://www.swift.org/install and try again."
+        die "Swift is missing. Install Swift 6.2.3 or newer from https://www.swift.org/install and try again."
     local version
     # Swift's own error message, for example about a missing library, is the user's only clue.
     version=$(swift --version 2>&1) || die "Swift does not start: $version"
     version=$(sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' <<<"$version")
     version=${version%%$'\n'*}
     case $version in
-        '' | [0-5].* | 6.0 | 6.1) die "Swift ${version:-of an unknown version} is too old: 6.2 or newer is needed." ;;
+        '' | [0-5].* | 6.0 | 6.1) die "Swift ${version:-of an unknown version} is too old: 6.2.3 or newer is needed." ;;
     esac
 }
 
@@ -178,7 +178,7 @@ end_build() {
 
 # require_packages NAME...: installs those of the named packages that are missing, and says so. The names are:
 # redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind, eslint,
-# tsc, luacheck, pgbouncer, curl.
+# tsc, luacheck, pgbouncer, curl, debootstrap.
 require_packages() {
     local name missing=() formulae=()
     for name in "$@"; do
@@ -228,6 +228,10 @@ require_packages() {
                 command -v pgbouncer >/dev/null || [[ -x /usr/sbin/pgbouncer ]] && continue
                 missing+=(pgbouncer)
                 formulae+=(pgbouncer)
+                ;;
+            debootstrap)
+                [[ -x /usr/sbin/debootstrap && -f /usr/share/keyrings/debian-archive-keyring.gpg ]] && continue
+                missing+=(debootstrap debian-archive-keyring)
                 ;;
             shellcheck | curl)
                 command -v "$name" >/dev/null && continue

@@ -20,12 +20,13 @@ jobs:
         # Every night, the parts of `scripts/test --full` run beside the checks of each change.
         part: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "optimized", "harness"]'
+          && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "optimized", "harness", "fresh-system"]'
           || '["ci"]') }}
     container:
       image: swift:6.3-bookworm
       # Tests write to /dev/shm if it has 4 GB and allows executables. The init process reaps their orphans.
-      options: --init --tmpfs /dev/shm:rw,exec,size=6g
+      # Only the fresh system needs to mount.
+      options: --init --tmpfs /dev/shm:rw,exec,size=6g ${{ matrix.part == 'fresh-system' && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -45,17 +46,14 @@ jobs:
 
   macos:
     runs-on: macos-26
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: brew install hiredis libpq openssl redis
-      - name: Build the libraries
-        run: |
-          for library in RedisLocks RedisLocksTesting Reservations ReservationsPostgreSQL ReservationsSQLite; do
-            swift build --traits TLS --target "$library"
-          done
+      - run: brew install hiredis libpq openssl pgbouncer postgresql redis
+      - run: ./scripts/demo locks
+      - run: ./scripts/test
       - name: Link and run the README's program
         run: Tests/Manual/run-readme
 
@@ -67,7 +65,7 @@ jobs:
       fail-fast: false
       matrix:
         # The oldest Swift that the README promises, and the newest release.
-        image: ['swift:6.2.0-bookworm', 'swift:latest']
+        image: ['swift:6.2.3-bookworm', 'swift:latest']
     container: ${{ matrix.image }}
     steps:
       - uses: actions/checkout@v5

@@ -104,9 +104,10 @@ repeat_warnings() {
 # needed. A stage begins when the one before has ended, because it may replace that stage's programs.
 run_stage() {
     builds=''
+    has_phases=0
     each_phase "$1" plan_build :
     each_phase "$1" : plan_build
-    [[ -n $builds || -z $parts ]] || refuse "The parts that you have named test none of these areas:$areas."
+    [[ $has_phases -eq 1 || -z $parts ]] || refuse "The parts that you have named test none of these areas:$areas."
     start_builds
     each_phase "$1" run_phase :
     await_all_builds
@@ -123,7 +124,9 @@ each_phase() {
 
 # plan_build AREAS BUILD ...: records the build that a phase needs.
 plan_build() {
-    if is_chosen "$1" && [[ $2 != - && "$builds " != *" $2 "* ]]; then builds+=" $2"; fi
+    is_chosen "$1" || return 0
+    has_phases=1
+    if [[ $2 != - && "$builds " != *" $2 "* ]]; then builds+=" $2"; fi
 }
 
 start_builds() {

@@ -29,7 +29,7 @@ prepend_links() {
 with_current_server() {
     install_current "$1-server" && prepend_links || return
     ln -s "$prefix/bin/$1-server" "$links/redis-server"
-    "$links/redis-server" --version >>"$logs/servers" && "${@:2}"
+    "$links/redis-server" --version >>"$logs/versions" && "${@:2}"
 }
 
 # with_current_databases COMMAND...: NEWER_DATABASES may name an installation of your own.
@@ -43,12 +43,12 @@ with_current_databases() {
     if [[ -x $postgres/postgres ]]; then
         prepend_links || return
         ln -s "$postgres"/{postgres,initdb,psql,createdb} "$postgres"/pg_* "$links"
-        "$links/postgres" --version >>"$logs/servers" || return
+        "$links/postgres" --version >>"$logs/versions" || return
     fi
     if [[ -e $sqlite ]]; then
         # SQLite is loaded from its own folder, where it finds its libraries. Those may need a newer C++ library, too.
         export LD_PRELOAD=$sqlite
-        readlink -f "$sqlite" >>"$logs/servers"
+        readlink -f "$sqlite" >>"$logs/versions"
         [[ ! -e $prefix/lib/libstdc++.so.6 ]] || LD_PRELOAD+=:$prefix/lib/libstdc++.so.6
     fi
     "$@"

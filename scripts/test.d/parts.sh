@@ -73,3 +73,7 @@ part_harness() {
     $timed_phase bench harness 'quick runs of locks' optimized scripts/test.d/bench.sh
     $timed_phase bench harness 'a quick run of reservations' optimized scripts/bench --quick --only lifecycle
 }
+
+part_fresh_system() {
+    $timed_phase docs - "the README's commands on a fresh system" fresh_system
+}

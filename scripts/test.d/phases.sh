@@ -140,7 +140,7 @@ summarize() {
     echo '== Times. The builds run beside the phases.'
     cat "$logs"/*-times
     printf '%6s s  in all\n' "$SECONDS"
-    [[ ! -s $logs/servers ]] || printf '%s\n' '== Current servers' "$(sort -u "$logs/servers")"
+    [[ ! -s $logs/versions ]] || printf '%s\n' '== Tested versions' "$(sort -u "$logs/versions")"
     [[ ! -s $logs/warnings ]] || printf '%s\n' '== Warnings' "$(sort -u "$logs/warnings")"
     # Repeat the failures, because some CI systems show only the end of a long log.
     [[ ! -s $logs/failures ]] || printf '%s\n' '== The first failures of each phase' "$(<"$logs/failures")"

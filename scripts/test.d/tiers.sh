@@ -52,7 +52,7 @@ later_phases() {
     local part
     [[ -n $parts ]] || ci_phases
     for part in $all_parts; do
-        if has_part "$part"; then "part_$part"; fi
+        if has_part "$part"; then "part_${part//-/_}"; fi
     done
 }
 

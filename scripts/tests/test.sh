@@ -48,7 +48,7 @@ mkdir -p "$4/bin"
 for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$program"; done
 FAKE
 chmod +x "$work"/bin/*
-for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,browser,openapi,bench}.sh} \
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,browser,openapi,bench,fresh-system}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,imports,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
     {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
@@ -72,7 +72,7 @@ check 'the first tier builds only its own targets and files' called 'without ATe
 ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'imports  [' 'install  [' 'torture --failovers'
-    '--filter \.ProviderTests' run-readme alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
+    '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
 for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done
 check 'tests get a closed port instead of the server that the environment names' called 'tests.xml [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'
@@ -97,7 +97,7 @@ for call in "${full[@]}"; do check ".ci/run does not run $call" spared "$call"; 
 phases() { sed -n '/^== Times/,$d; s/^== //p' "$work/out"; }
 phases >"$work/phases"
 
-for part in $(grep -F '["ci", ' "$ROOT/.github/workflows/ci.yml" | tr -c '[:lower:]' ' '); do
+for part in $(grep -F '["ci", ' "$ROOT/.github/workflows/ci.yml" | tr -c '[:lower:]-' ' '); do
     [[ $part != ci ]] || continue
     check "the part $part runs" answers 0 --part "$part"
     phases >>"$work/phases"
@@ -108,6 +108,7 @@ check '--part together with --ci is refused' answers 64 --ci --part servers
 check 'a part without a phase for the area is refused' answers 64 docs --part=servers
 CALL=conda SAYS=offline ENDS=1 check 'a server that cannot be installed fails its part' answers 1 locks --part servers
 check "the system's server is not tested in its place" spared ATests
+CALL=fresh-system.sh SAYS='Not run' ENDS=77 check 'a fresh system that cannot be made fails its part' answers 1 --part fresh-system
 
 check '--full succeeds' answers 0 --full
 for call in "${ci[@]}" "${full[@]}"; do check "--full runs $call" called "$call"; done

@@ -1,0 +1,117 @@
+#!/usr/bin/env bash
+# fresh-system.sh [FILE]: runs the README's two commands as a newcomer, in a clone of HEAD on a minimal Debian unstable.
+# Appends the version of its Swift to FILE. It needs debootstrap, and root or a sudo that asks for no password.
+# shellcheck source=../lib.sh
+source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
+PATH+=:/usr/sbin:/sbin
+
+# Saves what the new system takes over from this user and this machine.
+save_settings() {
+    local key value variable
+    git -C "$ROOT" bundle create --quiet "$work/project.bundle" HEAD
+    # Only the settings for downloads, because the others may name programs that the new system lacks.
+    apt-config dump | sed -nE '/^Acquire::(https?::|Check-|Force|Retries)/Ip' >"$work/apt.conf"
+    # shellcheck disable=SC2016 # expanded by apt-get
+    apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p >"$work/mirror"
+    : >"$work/repositories"
+    while IFS=$'\n' read -r -d '' key value; do
+        git config --file "$work/gitconfig" --add "$key" "$value"
+        if [[ $key =~ ^url\.(file://)?(/.*)\.insteadof$ ]]; then echo "${BASH_REMATCH[2]}" >>"$work/repositories"; fi
+    done < <(git -C / config --null --get-regexp '^url\..*\.insteadof$|^http\..*proxy$')
+    # Those local repositories belong to another user.
+    git config --file "$work/gitconfig" safe.directory '*'
+    for variable in http_proxy https_proxy no_proxy HTTPS_PROXY; do
+        if [[ -n ${!variable-} ]]; then echo "$variable=${!variable}"; fi
+    done >"$work/environment"
+}
+
+# inside USER COMMAND...: runs a command in the new system, without this shell's variables.
+inside() {
+    env -i "${environment[@]}" PATH=/usr/bin:/usr/sbin LANG=C.UTF-8 chroot --userspec="$1" "$system" "${@:2}"
+}
+
+install_base() {
+    local mirror proxy=''
+    mirror=$(<"$work/mirror")
+    eval "$(apt-config shell proxy Acquire::http::Proxy)"
+    mkdir "$system"
+    # sudo and /dev must work even if the temporary folder is mounted with nosuid or nodev.
+    mount --bind "$system" "$system"
+    mount -o remount,bind,suid,dev,exec "$system"
+    env "${environment[@]}" ${proxy:+"http_proxy=$proxy"} debootstrap --variant=minbase unstable "$system" ${mirror:+"$mirror"}
+    # In a container, debootstrap may leave a symbolic link here.
+    [[ ! -L $system/proc ]] || rm "$system/proc"
+    mount --mkdir -t proc proc "$system/proc"
+    mount -t sysfs -o ro sysfs "$system/sys"
+    mount -t devpts -o ptmxmode=666 devpts "$system/dev/pts"
+    mount -t tmpfs tmpfs "$system/dev/shm"
+}
+
+apply_settings() {
+    local folder
+    install -m 644 /etc/hosts "$work/gitconfig" "$system/etc"
+    install -m 644 "$work/apt.conf" "$system/etc/apt/apt.conf.d/99host"
+    # The package ca-certificates adds this machine's authorities to its own.
+    install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$system/usr/local/share/ca-certificates/host.crt"
+    install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$system/etc/ssl/certs/ca-certificates.crt"
+    while IFS= read -r folder; do
+        if [[ -d $folder ]]; then mount --mkdir --bind -o ro "$folder" "$system$folder"; fi
+    done < <(sort -u "$work/repositories")
+}
+
+install_swift() {
+    inside root apt-get -qq update
+    inside root env DEBIAN_FRONTEND=noninteractive apt-get -qq install --no-install-recommends swiftlang swiftlang-dev g++ git sudo
+    inside root swift --version 2>&1 | sed -n 's/.*Swift version/Debian unstable has Swift/p' | tee -a "$work/version"
+}
+
+add_newcomer() {
+    inside root useradd --create-home newcomer
+    printf '%s\n' 'newcomer ALL=NOPASSWD: ALL' 'Defaults env_keep += "*_proxy"' >"$system/etc/sudoers.d/newcomer"
+    install -m 644 "$work/project.bundle" "$system/opt"
+}
+
+run_readme_commands() {
+    ulimit -n 1024
+    # shellcheck disable=SC2016 # expanded by the shell that runs it
+    inside newcomer env HOME=/home/newcomer USER=newcomer PATH=/usr/bin bash -ec '
+        git -c advice.detachedHead=false clone --quiet /opt/project.bundle "$HOME/my projects/swift-redis-locks"
+        cd "$HOME/my projects/swift-redis-locks"
+        ./scripts/demo locks
+        ./scripts/test'
+}
+
+if [[ ${1-} == --in-namespaces ]]; then
+    work=$2
+    system=$work/system
+    mapfile -t environment <"$work/environment"
+    umask 022
+    # The first process of a namespace gets only the signals that it handles.
+    trap 'exit 1' INT TERM HUP
+    install_base
+    apply_settings
+    install_swift
+    add_newcomer
+    run_readme_commands
+    exit
+fi
+
+sudo=()
+[[ $(id -u) -eq 0 ]] || sudo=(sudo -n)
+# All mounts and processes of the new system end with these namespaces.
+in_namespaces=("${sudo[@]+"${sudo[@]}"}" unshare --mount --pid --fork --mount-proc --kill-child)
+if ! command -v debootstrap >/dev/null || ! git -C "$ROOT" cat-file -e HEAD || ! "${in_namespaces[@]}" true; then
+    say 'Not run: a fresh system needs a git clone, debootstrap, and the right to mount, as root or by sudo without a password.'
+    exit 77
+fi
+
+# /tmp may be in memory, and the system takes several gigabytes.
+work=$(mktemp -d /var/tmp/redis-locks-system.XXXXXX)
+trap 'uninterrupted "${sudo[@]}" rm -rf --one-file-system "$work"' EXIT
+trap 'exit 1' INT TERM HUP
+save_settings
+: >"$work/version"
+status=0
+"${in_namespaces[@]}" "$ROOT/scripts/test.d/fresh-system.sh" --in-namespaces "$work" </dev/null || status=$?
+[[ $# -eq 0 ]] || cat "$work/version" >>"$1"
+exit "$status"

@@ -308,8 +308,9 @@ struct CommandTests {
 
     @Test("serve survives more connections than its limit of open files, and answers again once they are closed")
     func fewOpenFiles() async throws {
-        let status = try await serve(["--log-level", "critical", "--rate", "100000"], after: "ulimit -n 256;") { url in
-            try await Self.crowd(300, at: try #require(url.split(separator: ":").last))
+        let status = try await serve(["--log-level", "critical", "--rate", "100000"], after: "ulimit -n 200;") { url in
+            // The service accepts 100. The others must fit into the backlog, which has 128 places on macOS.
+            try await Self.crowd(220, at: try #require(url.split(separator: ":").last))
         }
         #expect(status == .exited(0))
     }

@@ -62,9 +62,10 @@ package final class FakePeer: Sendable {
     package func stop() async {
         state.withLock { state in
             state.isStopped = true
-            shutdown(listener, CInt(SHUT_RDWR))
             for socket in state.sockets { shutdown(socket, CInt(SHUT_RDWR)) }
         }
+        // A connection wakes `accept`. On macOS, shutting down the listener would not.
+        if let socket = try? LoopbackPort.connected(to: port) { close(socket) }
         await withCheckedContinuation { continuation in
             let isDone = state.withLock { state in
                 if state.running > 0 { state.waiters.append(continuation) }

@@ -248,7 +248,8 @@ extension PostgreSQLTestCluster {
         _ supervisor: ProcessSupervisor, _ user: ServerUser?, _ programs: String
     ) throws -> Start {
         let (program, arguments) = command("\(programs)/postgres", ["-D", "\(supervisor.folder)/data"], user)
-        try supervisor.start(program, arguments)
+        // On macOS, the server does not start unless the environment names a valid locale.
+        try supervisor.start("env", ["LC_ALL=C", program] + arguments)
         let deadline = ContinuousClock.now + .seconds(60)
         while ContinuousClock.now < deadline {
             // Returns at once if the process exits. Otherwise the timeout is the polling interval.

@@ -12,7 +12,7 @@ save_settings() {
     # Only the settings for downloads, because the others may name programs that the new system lacks.
     apt-config dump | sed -nE '/^Acquire::(https?::|Check-|Force|Retries)/Ip' >"$work/apt.conf"
     # shellcheck disable=SC2016 # expanded by apt-get
-    apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p >"$work/mirror"
+    apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | awk '/^https?:/ && !count++' >"$work/mirror"
     : >"$work/repositories"
     while IFS=$'\n' read -r -d '' key value; do
         git config --file "$work/gitconfig" --add "$key" "$value"
@@ -62,7 +62,7 @@ apply_settings() {
 install_swift() {
     inside root apt-get -qq update
     inside root env DEBIAN_FRONTEND=noninteractive apt-get -qq install --no-install-recommends swiftlang swiftlang-dev g++ git sudo
-    inside root swift --version 2>&1 | sed -n 's/.*Swift version/Debian unstable has Swift/p' | tee -a "$work/version"
+    inside root swift --version 2>&1 | sed -n 's/.*Swift version/Debian unstable has Swift/p' | tee -a "$versions"
 }
 
 add_newcomer() {
@@ -81,37 +81,57 @@ run_readme_commands() {
         ./scripts/test'
 }
 
-if [[ ${1-} == --in-namespaces ]]; then
-    work=$2
+in_namespaces() {
     system=$work/system
     mapfile -t environment <"$work/environment"
     umask 022
-    # The first process of a namespace gets only the signals that it handles.
-    trap 'exit 1' INT TERM HUP
     install_base
     apply_settings
     install_swift
     add_newcomer
     run_readme_commands
-    exit
-fi
+}
 
-sudo=()
-[[ $(id -u) -eq 0 ]] || sudo=(sudo -n)
+remove_system() {
+    local job
+    # unshare ignores the other signals.
+    for job in $(jobs -rp); do kill -s KILL "$job" || true; done
+    wait
+    # In its own session, the removal goes on even if scripts/test kills this script.
+    setsid --wait rm -rf --one-file-system "$work"
+}
+
+# This stage also cleans up, because a second sudo might ask for the password again.
+as_root() {
+    trap 'uninterrupted remove_system' EXIT
+    trap 'exit 1' INT TERM HUP
+    (exec_interruptible "${unshare[@]}" "$self" in_namespaces "$work" "$versions") &
+    wait "$!"
+}
+
+as_caller() {
+    local sudo=(env)
+    [[ $(id -u) -eq 0 ]] || sudo=(sudo -n)
+    if ! command -v debootstrap >/dev/null || ! git -C "$ROOT" cat-file -e HEAD || ! "${sudo[@]}" "${unshare[@]}" true; then
+        say 'Not run: a fresh system needs a git clone, debootstrap, and the right to mount, as root or by sudo without a password.'
+        exit 77
+    fi
+    # /tmp may be in memory, and the system takes several gigabytes.
+    work=$(mktemp -d /var/tmp/redis-locks-system.XXXXXX)
+    trap 'uninterrupted rm -rf "$work"' EXIT
+    save_settings
+    : >>"$1"
+    exec "${sudo[@]}" "$self" as_root "$work" "$1"
+}
+
+self=$ROOT/scripts/test.d/fresh-system.sh
 # All mounts and processes of the new system end with these namespaces.
-in_namespaces=("${sudo[@]+"${sudo[@]}"}" unshare --mount --pid --fork --mount-proc --kill-child)
-if ! command -v debootstrap >/dev/null || ! git -C "$ROOT" cat-file -e HEAD || ! "${in_namespaces[@]}" true; then
-    say 'Not run: a fresh system needs a git clone, debootstrap, and the right to mount, as root or by sudo without a password.'
-    exit 77
-fi
-
-# /tmp may be in memory, and the system takes several gigabytes.
-work=$(mktemp -d /var/tmp/redis-locks-system.XXXXXX)
-trap 'uninterrupted "${sudo[@]}" rm -rf --one-file-system "$work"' EXIT
-trap 'exit 1' INT TERM HUP
-save_settings
-: >"$work/version"
-status=0
-"${in_namespaces[@]}" "$ROOT/scripts/test.d/fresh-system.sh" --in-namespaces "$work" </dev/null || status=$?
-[[ $# -eq 0 ]] || cat "$work/version" >>"$1"
-exit "$status"
+unshare=(unshare --mount --pid --fork --mount-proc --kill-child)
+case ${1-} in
+    as_root | in_namespaces)
+        work=$2
+        versions=$3
+        "$1"
+        ;;
+    *) as_caller "${1:-/dev/null}" ;;
+esac

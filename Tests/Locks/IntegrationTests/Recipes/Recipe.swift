@@ -77,6 +77,7 @@ struct RecipeProcess: Sendable {
     var store = RecipeStore()
     var logger = Logger(label: "recipe") { _ in SwiftLogNoOpLogHandler() }
     var time: ManualTime?
+    var stopsAfterWrite = false
 
     func run<Result>(_ code: () async throws -> Result) async rethrows -> Result {
         try await Self.$local.withValue(self, operation: code)
@@ -84,8 +85,10 @@ struct RecipeProcess: Sendable {
 
     /// Runs a recipe to its end, or an endless one until it has written.
     func run(_ recipe: Recipe) async throws {
-        try await withThrowingTaskGroup { group in
-            group.addTask { try await run(recipe.code) }
+        var process = self
+        process.stopsAfterWrite = recipe.isEndless
+        try await withThrowingTaskGroup { [process] group in
+            group.addTask { try await process.run(recipe.code) }
             if recipe.isEndless { group.addTask { _ = await store.changes.wait { store.writes > 0 } } }
             try await group.next()
             group.cancelAll()
@@ -104,7 +107,15 @@ extension RecipeContext {
     static var logger: Logger { RecipeProcess.current.logger }
     static var accounts: RecipeStore { RecipeProcess.current.store }
 
-    static func save(fence: Int64) async throws { try await accounts.save(fence: fence) }
+    static func save(fence: Int64) async throws {
+        // Virtual time may reach an endless recipe's next write before its cancellation arrives.
+        if RecipeProcess.current.stopsAfterWrite, accounts.writes > 0 {
+            _ = await accounts.changes.wait { false }
+            throw CancellationError()
+        }
+        try await accounts.save(fence: fence)
+    }
+
     static func print(_ values: Any...) {}
     static func show(_ values: Any...) {}
 }

@@ -5,6 +5,9 @@
 ///
 /// Guard: it is used on one Reactor only.
 package final class LoginHistory: @unchecked Sendable {
+    /// Ends the message of a refusal that counts as an outage.
+    package static let outageRemark: String = "This client has logged in before, so it will try again."
+
     /// Gets the reason when a login fails after an earlier success, but not when a server repeats its last reason.
     package var onFailure: (String) -> Void
     package var hasLoggedIn: Bool = false
@@ -20,16 +23,4 @@ package final class LoginHistory: @unchecked Sendable {
     }
 
     package func succeeded(at server: String) { lastReasons[server] = nil }
-}
-
-/// Marks a refused login that counts as an outage.
-///
-/// Callers get such a refusal as `misconfigured`, while the library's own loops must go on. The mark is a sentence,
-/// because the message is all that the public error types pass on to each other.
-package enum LoginOutage {
-    private static let remark: String = "This client has logged in before, so it will try again."
-
-    package static func message(for reason: String) -> String { "\(reason) \(remark)" }
-
-    package static func isReported(in message: String) -> Bool { message.contains(remark) }
 }

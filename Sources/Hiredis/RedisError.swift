@@ -29,15 +29,17 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
     }
 
     package let code: Code
-    package let message: String
+    package private(set) var message: String
     /// What the server said, where it was the server that refused.
     package let serverError: RedisServerError?
     /// Whether the command had been handed to the socket: the server may have executed it, or may yet.
-    package let mayHaveBeenExecuted: Bool
+    package private(set) var mayHaveBeenExecuted: Bool
     /// Whether trying again is useless until somebody changes a configuration.
-    package let isPermanent: Bool
+    package private(set) var isPermanent: Bool
     /// Whether the trouble is with a password, a certificate, or the service that provides or checks them.
     private(set) var concernsLogin: Bool
+    /// Whether a login that has worked before is refused.
+    package private(set) var isLoginOutage: Bool = false
 
     package init(
         _ code: Code,
@@ -72,17 +74,26 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
         return error
     }
 
-    package var isLoginOutage: Bool { LoginOutage.isReported(in: message) }
+    func appending(_ sentence: String) -> RedisError {
+        var error: RedisError = self
+        error.message += " \(sentence)"
+        return error
+    }
 
     /// This refusal, for a client that has logged in before.
     var asLoginOutage: RedisError {
-        RedisError(code, LoginOutage.message(for: message), serverError: serverError, isPermanent: false)
+        var error: RedisError = appending(LoginHistory.outageRemark)
+        error.isPermanent = false
+        error.isLoginOutage = true
+        return error
     }
 
     /// A copy of this error for a particular command, which may already have been sent.
     func told(sent: Bool) -> RedisError {
-        RedisError(
-            code, message, serverError: serverError, mayHaveBeenExecuted: sent, isPermanent: isPermanent && !sent)
+        var error: RedisError = self
+        error.mayHaveBeenExecuted = sent
+        error.isPermanent = isPermanent && !sent
+        return error
     }
 
     /// What a server's refusal during the handshake means: `step` says what it refused.

@@ -26,8 +26,10 @@ package final class RedisScript: Sendable, Hashable {
         else { return error }
         let commands = lines[number - 1].matches(of: #/call\('(\w+)'/#).map { String($0.1) }
         guard !commands.isEmpty else { return error }
-        return RedisServerError(
+        var refusal: RedisServerError = RedisServerError(
             "NOPERM \(commands.joined(separator: " or ")) is refused inside a script, but is required")
+        refusal.refusedInScript = commands
+        return refusal
     }
 
     package static func == (left: RedisScript, right: RedisScript) -> Bool { left.sha1 == right.sha1 }

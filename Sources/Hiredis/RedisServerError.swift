@@ -15,6 +15,8 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
     /// The whole reply, code included, in at most ``maximumLength`` printable ASCII characters. For an error inside a
     /// script, this is the failed command's error. An unknown command's arguments are removed, as they may be secret.
     package let message: String
+    /// The commands on the line of a script at which the server has refused one.
+    package var refusedInScript: [String] = []
 
     package static let maximumLength = 256
 

@@ -133,7 +133,7 @@ final class BatchQueries: Sendable {
             _ = try await query(sql, parameters, .wait, lockTimeout: timeout, needs: .skipping)
         } catch {
             // The statement changes nothing, so its effect is known even if the response is lost.
-            throw StoreError(error.code, error.message, attempts: error.attempts)
+            throw error.restated(attempts: error.attempts)
         }
     }
 

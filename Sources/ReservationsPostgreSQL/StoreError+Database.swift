@@ -1,4 +1,4 @@
-import Reservations
+@_spi(ReservationService) import Reservations
 
 extension StoreError {
     /// Translates a database error for the store's callers.
@@ -17,6 +17,7 @@ extension StoreError {
         case .failed: self.init(.failed, error.message, effect: effect)
         case .server: self.init(sqlState: error.sqlState ?? "", error, effect)
         }
+        if error.isLoginOutage { cause = .loginOutage }
     }
 
     private init(sqlState: String, _ error: DatabaseError, _ effect: Effect) {
@@ -30,6 +31,7 @@ extension StoreError {
             self.init(
                 .misconfigured, "The schema is missing or has another version: call `migrate()`. \(error.message)",
                 effect: effect)
+            cause = .missingSchema
         default: self.init(.failed, error.message, effect: effect)
         }
     }

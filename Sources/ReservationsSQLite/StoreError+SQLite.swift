@@ -1,5 +1,5 @@
 import GRDB
-import Reservations
+@_spi(ReservationService) import Reservations
 
 extension StoreError {
     /// Translates a transaction's error for the store's callers.
@@ -46,6 +46,7 @@ extension StoreError {
 
     private static func misconfigured(_ error: DatabaseError, _ reason: String) -> StoreError? {
         let advice: String
+        var cause: FailureCause?
         switch error.resultCode {
         case .SQLITE_READONLY:
             advice =
@@ -61,13 +62,17 @@ extension StoreError {
         case .SQLITE_CORRUPT: advice = "The database is damaged: restore it from a backup."
         case .SQLITE_ERROR where error.message?.hasPrefix("no such table") == true:
             advice = "The database has no schema yet: call `migrate()` first."
+            cause = .missingSchema
         case .SQLITE_ERROR where error.message?.hasSuffix("already exists") == true:
             advice = "The database already has a table whose name the store needs: give the store a file of its own."
         case .SQLITE_ERROR where error.isOfAnotherVersion:
             advice = "The database has a schema of another version: call `migrate()`, or update the library."
+            cause = .otherSchemaVersion
         default: return nil
         }
-        return StoreError(.misconfigured, "\(advice) (\(reason))")
+        var misconfiguration: StoreError = StoreError(.misconfigured, "\(advice) (\(reason))")
+        misconfiguration.cause = cause
+        return misconfiguration
     }
 }
 

@@ -14,17 +14,18 @@ package struct Failure: Error, Sendable, Equatable {
         self.sentence = Self.namingFlags(in: line)
     }
 
-    /// Replaces the names of the library's settings in a message with the corresponding command-line flags.
+    /// Translates the Swift code that a message quotes into flags. That code is public API, so it cannot change with the
+    /// wording around it.
     static func namingFlags(in text: String) -> String {
         guard text.contains("`") else { return text }
-        let text = text.replacing(/`failoverGuard` to `\.on\(replicas: (\d+)\)`/) { "--replicas \($0.1)" }
-            .replacing("`failoverGuard` to `.unsafePauseOnly`", with: "--unsafe-failover-pause-only")
-            .replacing("`failoverGuard` to `.unsafeOff`", with: "--unsafe-no-failover-guard")
-            .replacing("`restartGuard` as it is", with: "--restart-guard out")
+        let text: String = text.replacing(/`failoverGuard = \.on\(replicas: (\d+)\)`/) { "--replicas \($0.1)" }
         return flags.reduce(text) { $0.replacing("`\($1.key)`", with: $1.value) }
     }
 
     private static let flags = [
+        "failoverGuard = .unsafePauseOnly": "--unsafe-failover-pause-only",
+        "failoverGuard = .unsafeOff": "--unsafe-no-failover-guard",
+        "restartGuard = .on": "--restart-guard", "occurrence": "--occurrence",
         "unsafeAllowPlaintextPasswords": "--unsafe-plaintext-password",
         "unsafeAllowEviction": "--unsafe-allow-eviction",
         "nodeTimeout": "--node-timeout", "connectTimeout": "--connect-timeout", "driftFactor": "--drift-factor",

@@ -23,11 +23,6 @@ struct RunReport: Encodable, Sendable {
     /// Formats an occurrence both as a value for `--occurrence` and as a time.
     static func describe(_ occurrence: Int64) -> String { "occurrence \(occurrence) (\(time(occurrence)))" }
 
-    /// Adds the time to each occurrence in a message from the library.
-    static func describeOccurrences(in sentence: String) -> String {
-        sentence.replacing(/occurrence (\d+)/) { match in Int64(match.1).map(describe) ?? String(match.0) }
-    }
-
     static func time(_ milliseconds: Int64) -> String {
         Date(timeIntervalSince1970: Double(milliseconds / 1000)).formatted(.iso8601)
     }

@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import RedislockKit
 import ReservationServiceKit
-import Reservations
+@_spi(ReservationService) import Reservations
 
 extension Reservation.State: @retroactive ExpressibleByArgument {}
 
@@ -107,7 +107,8 @@ extension StoreOption {
                 throw Failure(.usage, error.message)
             }
             // The library's advice is for programmers.
-            guard (error as? ReservationError)?.message.contains("`migrate()`") == true else { throw error }
+            let cause: FailureCause? = (error as? ReservationError)?.cause
+            guard cause == .missingSchema || cause == .otherSchemaVersion else { throw error }
             throw Failure(
                 .configuration,
                 "the store's schema is missing or has a different version: run `reservation-service migrate`"

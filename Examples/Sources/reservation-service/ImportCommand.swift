@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import RedislockKit
 import ReservationServiceKit
-import Reservations
+@_spi(ReservationService) import Reservations
 
 extension DateOrder: ExpressibleByArgument {}
 
@@ -213,7 +213,7 @@ struct ImportCommand: AsyncParsableCommand {
         do {
             _ = try await store.with(createsFile: false) { try await $0.items(after: nil, limit: 1) }
             return false
-        } catch let error as StoreError where error.message.contains(#/no schema yet|schema is missing/#) {
+        } catch let error as StoreError where error.cause == .missingSchema {
             return true
         }
     }

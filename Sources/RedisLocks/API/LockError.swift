@@ -31,7 +31,9 @@ public struct LockError: Error, Sendable {
     /// New cases may come, so always include a `default` in a `switch`.
     public struct Code: Hashable, Sendable, CustomStringConvertible {
         enum Kind: Hashable, Sendable {
-            case waitTimedOut, quorumUnreachable, leaseLost(LeaseLossReason), notHeld, misconfigured
+            case waitTimedOut, quorumUnreachable
+            case leaseLost(LeaseLossReason)
+            case notHeld, misconfigured
             case fencingUnavailable, cancelled, reentrant, closed, overloaded, releaseUnconfirmed
         }
 
@@ -133,9 +135,9 @@ public struct LockError: Error, Sendable {
 
     /// Whether you can repeat the call that threw this error, because it may succeed later and its body has not run.
     ///
-    /// It is always `false` for an error that a body has thrown, such as the error of an inner lock, whatever its
-    /// ``code`` is. Repeating the outer call would run that body again.
-    public var isRetryable: Bool { code.isRetryable && !details.isThrownByBody }
+    /// It is `true` if the ``code`` is retryable, or if ``isLoginOutage`` is `true`. But it is always `false` for an error
+    /// that a body has thrown, such as the error of an inner lock. Repeating the outer call would run that body again.
+    public var isRetryable: Bool { isTransient && !details.isThrownByBody }
 
     /// Whether the ``code`` is `leaseLost`, for any reason.
     ///
@@ -340,6 +342,7 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
     public let node: String
     /// The result of the request at this node.
     public let outcome: Outcome
+    let cause: NodeOutcome.Cause?
 
     /// Creates a report, so that you can test your error handling.
     ///
@@ -349,6 +352,13 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
     public init(node: String, outcome: Outcome) {
         self.node = node
         self.outcome = outcome
+        cause = nil
+    }
+
+    package init(_ outcome: NodeOutcome, at node: String) {
+        self.node = node
+        self.outcome = outcome.reported
+        cause = outcome.cause
     }
 
     /// The error text of the node or of its connection; `nil` if there is none.

@@ -34,7 +34,7 @@ struct Administrator {
         guard let reports = tooFew(answers) else { return }
         if areRefusals(answers) { throw .refusedByNodes(reports, under: prefix) }
         let known = await client.engine.withNodes { nodes, done in done(nodes.guardStatus(of: [])) }
-        let reason = known??.sentence(for: reports[0].outcome) ?? "the failover guard could not read its master."
+        let reason = known??.sentence(for: reports[0]) ?? "the failover guard could not read its master."
         throw LockError.outage("No lock can be granted: \(reason)", nodes: reports)
     }
 
@@ -164,7 +164,7 @@ struct Administrator {
     /// Returns a report for each node if too many have failed for a majority, and `nil` otherwise.
     private func tooFew(_ answers: NodePoll.Answers) -> [NodeReport]? {
         guard quorum.isPrevented(by: answers.responses.count { $0.failure != nil }) else { return nil }
-        return zip(answers.labels, answers.responses).map { NodeReport(node: $0, outcome: $1.failure?.outcome ?? .won) }
+        return zip(answers.labels, answers.responses).map { NodeReport($1.failure?.outcome ?? .won, at: $0) }
     }
 
     /// Whether there will be no majority until somebody changes a setting. If only some of the missing nodes refuse, the
@@ -177,13 +177,6 @@ struct Administrator {
 extension NodeResponse {
     fileprivate var needsNewBootRecord: Bool {
         if case .reply(.inspected(let inspection)) = self { inspection.needsNewRecord } else { false }
-    }
-}
-
-extension NodeReport.Outcome {
-    /// The outcome without the node's name.
-    var phrase: String {
-        String(NodeReport(node: "", outcome: self).description.dropFirst(2))
     }
 }
 

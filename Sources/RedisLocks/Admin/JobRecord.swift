@@ -35,7 +35,7 @@ struct JobRecord {
             return answers.responses.compactMap(\.lastRun)
         }
         let reports = zip(answers.labels, answers.responses).map {
-            NodeReport(node: $0, outcome: $1.failure?.outcome ?? .notNeeded)
+            NodeReport($1.failure?.outcome ?? .notNeeded, at: $0)
         }
         if answers.responses.contains(where: { $0.failure?.effect == .permanent }) {
             throw .refusedByNodes(reports, names: [name], under: client.prefix)

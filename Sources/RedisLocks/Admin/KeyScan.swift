@@ -9,7 +9,7 @@ package struct KeyScan: Sendable, Equatable {
     /// Whether a server has more keys than were looked at.
     var isTruncated: Bool = false
     /// Why masters of a Cluster could not be asked.
-    private(set) var failures: [NodeReport.Outcome] = []
+    private(set) var failures: [NodeOutcome] = []
 
     package init() {}
 
@@ -31,7 +31,10 @@ package struct KeyScan: Sendable, Equatable {
         guard key.starts(with: prefix.bytes), let text = String(validating: key[prefix.bytes.count...], as: UTF8.self),
             let name = try? LockName(text, under: prefix)
         else { return }
-        guard (isProbable ? probableNames : names).count < Self.mostKeys else { return isTruncated = true }
+        guard (isProbable ? probableNames : names).count < Self.mostKeys else {
+            isTruncated = true
+            return
+        }
         if isProbable { probableNames.insert(name) } else { names.insert(name) }
     }
 }

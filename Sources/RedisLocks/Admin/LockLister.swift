@@ -86,8 +86,8 @@ struct LockLister {
         return answers
     }
 
-    private mutating func note(_ failure: NodeReport.Outcome, at node: Int) {
-        let report = NodeReport(node: labels[node], outcome: failure)
+    private mutating func note(_ failure: NodeOutcome, at node: Int) {
+        let report = NodeReport(failure, at: labels[node])
         if list.failures.count < 16, !list.failures.contains(report) { list.failures.append(report) }
     }
 }

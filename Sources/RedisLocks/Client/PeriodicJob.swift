@@ -13,7 +13,7 @@ struct PeriodicJob {
     init(_ name: String, instant: Int64, period: Duration? = nil, in client: LockClient) throws(LockError) {
         guard instant >= 0 else {
             throw LockError(
-                .misconfigured, "The occurrence of \([name].quoted) is \(instant); use milliseconds since 1970.",
+                .misconfigured, "`occurrence` of \([name].quoted) is \(instant); use milliseconds since 1970.",
                 names: [name])
         }
         self.client = client
@@ -185,9 +185,10 @@ struct PeriodicJob {
         {
             throw error
         }
+        let subject: String = period == nil ? "`occurrence`" : "The occurrence"
         throw LockError(
             .misconfigured,
-            "The occurrence \(occurrence.instant) of \([name].quoted) is more than "
+            "\(subject) \(occurrence.instant) of \([name].quoted) is more than "
                 + "\(Duration.milliseconds(occurrence.period).inSeconds) ahead of the server's clock, and would suppress all runs "
                 + "until then; check this machine's clock, and that the occurrence is in milliseconds.",
             names: [name])

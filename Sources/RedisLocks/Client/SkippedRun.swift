@@ -1,3 +1,9 @@
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 /// An occurrence that was not run here, and whether the job's record shows that it has run elsewhere.
 struct SkippedRun {
     let name: String
@@ -32,10 +38,15 @@ struct SkippedRun {
         let start = lastAttempt.map { attempt in
             let holder = attempt.holderName.map { " by \(HolderName.quoted($0))" } ?? ""
             let schedule = attempt.period.map { ", with a period of \($0.inSeconds)" } ?? ""
-            return " The last run was started\(holder) for occurrence \(attempt.occurrence)\(schedule)."
+            return " The last run was started\(holder) for \(Self.describe(attempt.occurrence))\(schedule)."
         }
-        return "The job \([name].quoted) was skipped for occurrence \(occurrence), because \(reason).\(start ?? "") "
+        return
+            "The job \([name].quoted) was skipped for \(Self.describe(occurrence)), because \(reason).\(start ?? "") "
             + advice
+    }
+
+    private static func describe(_ occurrence: Int64) -> String {
+        "occurrence \(occurrence) (\(Date(timeIntervalSince1970: Double(occurrence / 1000)).ISO8601Format()))"
     }
 
     private var advice: String {
@@ -46,7 +57,9 @@ struct SkippedRun {
     }
 
     private var reason: String? {
-        if let later = lastRun?.occurrence, later > occurrence { return "the later occurrence \(later) is recorded" }
+        if let later = lastRun?.occurrence, later > occurrence {
+            return "the later \(Self.describe(later)) is recorded"
+        }
         let attempt = lastAttempt?.occurrence == occurrence ? lastAttempt : nil
         // An attempt without a period may be a repetition of this very schedule.
         if let other = attempt?.period, other != period { return "another schedule has the same occurrence" }

@@ -100,7 +100,7 @@ package final class ClusterNode: LockNode {
     }
 
     static let noRestartGuard =
-        "A Redis Cluster has no restart guard; leave `restartGuard` as it is, and set `failoverGuard`, which covers restarts."
+        "A Redis Cluster has no restart guard; leave `restartGuard = .on` out, and set `failoverGuard`, which covers restarts."
 
     private func send(
         _ request: NodeRequest, for name: LockName, _ deadline: Instant, _ completion: @escaping Completion

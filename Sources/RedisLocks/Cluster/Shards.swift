@@ -77,7 +77,8 @@ final class Shards {
         discovery.refresh { [timers] error in
             let failure = error.map {
                 $0.isPermanent
-                    ? NodeFailure(.permanent, .refused($0.message)) : NodeFailure(.notApplied, .unreachable($0.message))
+                    ? NodeFailure(.permanent, .refused($0.message))
+                    : NodeFailure(.notApplied, .unreachable($0.message, NodeOutcome.Cause($0)))
             }
             guard self.isClosed else { return answer(failure) }
             _ = timers.schedule(at: timers.now) { answer(failure) }

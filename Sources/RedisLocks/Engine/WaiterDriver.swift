@@ -209,7 +209,7 @@ final class WaiterDriver {
     }
 
     private func refuse(
-        _ waiter: Waiter, _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], latency: Duration
+        _ waiter: Waiter, _ refusal: AcquireRound.Refusal, outcomes: [NodeOutcome?], latency: Duration
     ) {
         if case .contended = refusal, context.now < waiter.request.budgetEnd {
             policy.refused(waiter.terms.names)

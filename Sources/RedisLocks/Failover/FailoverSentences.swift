@@ -3,11 +3,11 @@ extension GuardStatus {
     private var master: String { "\(replication.master) (term \(replication.term.prefix(8)))" }
 
     /// `nil` if the guard is not what has kept that node from voting.
-    func sentence(for outcome: NodeReport.Outcome) -> String? {
-        switch outcome {
+    func sentence(for report: NodeReport) -> String? {
+        switch report.outcome {
         case .unreplicated(let confirmed, _): shortage(confirmed)
         case .quarantined(let remaining) where pause > .zero: pausing(remaining)
-        case .refused(let reason) where reason == surplus: reason
+        case .refused(let reason) where report.cause == .surplusReplicas: reason
         default: nil
         }
     }
@@ -24,7 +24,7 @@ extension GuardStatus {
         guard replication.replicas == 1, replication.neededConfirmations == 1 else { return nil }
         return
             "\(replication.master) has one replica, so nothing is granted or renewed while either server is away; add a "
-            + "second, or set `failoverGuard` to `.unsafePauseOnly`, which lets a master that is cut off grant beside its "
+            + "second, or set `failoverGuard = .unsafePauseOnly`, which lets a master that is cut off grant beside its "
             + "successor."
     }
 
@@ -33,7 +33,7 @@ extension GuardStatus {
         return
             "the failover guard needs \(needed) \(needed == 1 ? "replica" : "replicas") of \(master) to "
             + "confirm, and \(confirmed) did; bring replicas up (with two, any one server may fail). If this "
-            + "master never has a replica, set `failoverGuard` to `.on(replicas: 0)`; it then grants nothing for "
+            + "master never has a replica, set `failoverGuard = .on(replicas: 0)`; it then grants nothing for "
             + "\(fullPause.inSeconds) after each restart."
     }
 

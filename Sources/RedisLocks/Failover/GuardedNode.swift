@@ -116,7 +116,7 @@ package final class GuardedNode: MasterNode {
         terms.inquire(by: deadline) { [self] result in
             if case .failure(let failure) = result { return completion(.failure(failure)) }
             guard let status = terms.status, status.lacksReplicas else { return completion(.reply(.pong)) }
-            let outcome = NodeReport.Outcome.unreplicated(
+            let outcome = NodeOutcome.unreplicated(
                 confirmed: status.replication.replicas, needed: rules.confirmations)
             completion(.failure(NodeFailure(.notApplied, outcome)))
         }

@@ -22,7 +22,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         locator = TermsKeyLocator(shard, keyspace: node.keyspace, timers: reactor)
     }
 
-    var silence: NodeReport.Outcome { node.silence }
+    var silence: NodeOutcome { node.silence }
     var connectionNumber: UInt64 { node.connection.generation }
 
     func suspect() { node.lookForSuccessor() }
@@ -114,7 +114,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     private func withoutWait(_ failure: NodeFailure) -> NodeFailure {
         let reason =
             "\(node.connection.location) refuses WAIT, which the failover guard needs "
-            + "(\(failure.outcome.phrase)); allow it, or set `failoverGuard` to `.unsafePauseOnly` and accept "
+            + "(\(failure.outcome.phrase)); allow it, or set `failoverGuard = .unsafePauseOnly` and accept "
             + "that a master that is cut off may grant the same lock as its successor."
         return NodeFailure(.permanent, .refused(reason))
     }
@@ -125,9 +125,9 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         guard let term = info["master_replid"], let now = ScriptReply.time(replies[5]) else {
             let reason =
                 "\(address) does not report master_replid in INFO, which the failover guard needs to identify a master. "
-                + "If your provider hides that field, as Azure Cache does, set `failoverGuard` to `.unsafeOff`. A lock "
+                + "If your provider hides that field, as Azure Cache does, set `failoverGuard = .unsafeOff`. A lock "
                 + "can then have two holders after a failover, so let your store check fencing tokens."
-            return .failure(NodeFailure(.permanent, .refused(reason)))
+            return .failure(NodeFailure(.permanent, .refused(reason, .hiddenTerm)))
         }
         var reading = MasterReading(address: address, term: term, now: now / 1000)
         reading.predecessor = info["master_replid2"] ?? ""

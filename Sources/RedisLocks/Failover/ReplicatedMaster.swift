@@ -10,7 +10,7 @@ package protocol ReplicatedMaster: AnyObject {
     var connectionNumber: UInt64 { get }
 
     /// The outcome to report when the master does not answer in time.
-    var silence: NodeReport.Outcome { get }
+    var silence: NodeOutcome { get }
 
     /// `WAIT`: how many replicas have all that was written on this connection before.
     func waitForReplicas(_ count: Int, timeout: Duration, completion: @escaping (Result<Int, NodeFailure>) -> Void)
@@ -32,7 +32,7 @@ package protocol ReplicatedMaster: AnyObject {
 }
 
 extension ReplicatedMaster {
-    package var silence: NodeReport.Outcome { .timedOut }
+    package var silence: NodeOutcome { .timedOut }
 }
 
 /// The time from a master's promotion or start until its end.

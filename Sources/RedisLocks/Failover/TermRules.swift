@@ -87,8 +87,8 @@ package struct TermRules: Sendable, Equatable {
             : "if one has just reconnected, wait for repl-timeout to end its old link; otherwise set"
         let reason =
             "\(master.address) has \(count) \(count == 1 ? "replica" : "replicas"), more than the failover guard counts "
-            + "on; \(remedy) `failoverGuard` to `.on(replicas: \(count))` in every process."
-        return NodeFailure(.notApplied, .refused(reason))
+            + "on; \(remedy) `failoverGuard = .on(replicas: \(count))` in every process."
+        return NodeFailure(.notApplied, .refused(reason, .surplusReplicas))
     }
 
     /// Why no write of that master can be confirmed now.

@@ -50,7 +50,7 @@ struct LeaseRepair {
     func mayGrantLater(_ node: Int) -> Bool { unanswered[node] == .ambiguous }
 
     /// Records that the node has not voted for the lease.
-    mutating func missed(_ node: Int, _ outcome: NodeReport.Outcome, effect: NodeFailure.Effect?) {
+    mutating func missed(_ node: Int, _ outcome: NodeOutcome, effect: NodeFailure.Effect?) {
         if let effect { unanswered[node] = effect }
         if mayGrantLater(node), underWay.contains(node) { mayWriteTwice = true }
         switch outcome {

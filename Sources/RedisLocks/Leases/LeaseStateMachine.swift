@@ -19,7 +19,7 @@ struct LeaseStateMachine {
         case renew(renewal: Int, deadline: Instant)
         /// `lag`: how late the renewal was sent, compared with its plan.
         case extended(to: Instant, lag: Duration, took: Duration)
-        case renewalFailed([NodeReport.Outcome?], times: Int)
+        case renewalFailed([NodeOutcome?], times: Int)
         /// Acquire the lease again at this node, under the same owner value. Later requests follow on the same
         /// connection.
         case repair(Int)
@@ -184,7 +184,7 @@ struct LeaseStateMachine {
 
     /// When a node's quarantine ends, operators may restart the next one, and the lease must still have a majority.
     private mutating func renewAfterQuarantine(
-        _ outcome: NodeReport.Outcome, at now: Instant, using generator: inout some RandomNumberGenerator
+        _ outcome: NodeOutcome, at now: Instant, using generator: inout some RandomNumberGenerator
     ) {
         guard case .quarantined(let remaining) = outcome else { return }
         // Add jitter, because the quarantine ends at the same instant for all leases of all processes.
@@ -262,7 +262,7 @@ struct LeaseStateMachine {
     // MARK: Release
 
     /// - Parameter absences: why each node did not answer the last time it was asked; `nil` where it did.
-    mutating func release(absences: [NodeReport.Outcome?], at now: Instant) -> [Action] {
+    mutating func release(absences: [NodeOutcome?], at now: Instant) -> [Action] {
         switch state {
         case .held where now < deadline, .renewing where now < deadline:
             let round = ReleaseRound(quorum, names: terms.names.count, unreached: repair.unreached, absences: absences)

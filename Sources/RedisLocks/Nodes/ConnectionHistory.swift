@@ -5,7 +5,7 @@ struct ConnectionHistory {
     /// The address of the last connection that was ready.
     private(set) var lastReached: String?
     /// Why the node is disconnected; `nil` while it is connected or needs no connection.
-    private(set) var outageReason: String?
+    private(set) var outage: RedisError?
     private var wasReady: Bool = false
     private var reportedCaveats: [String] = []
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
@@ -15,7 +15,7 @@ struct ConnectionHistory {
         let news: [String] = caveats.filter { !reportedCaveats.contains($0) }
         reportedCaveats = caveats
         reportedRefusal = nil
-        outageReason = nil
+        outage = nil
         lastReached = location
         wasReady = true
         return [.connected] + news.map(NodeEvent.caveat)
@@ -23,11 +23,11 @@ struct ConnectionHistory {
 
     /// Records any health but `ready`.
     mutating func changed(to health: RedisHealth) -> NodeEvent? {
-        if health != .connecting { outageReason = nil }
+        if health != .connecting { outage = nil }
         switch health {
         case .refused(let error): return refused(error)
         case .backingOff(_, let error):
-            outageReason = error.message
+            outage = error
             // `LoginHistory` reports the logins of all the node's connections.
             if error.code == .refused, !error.isLoginOutage { return refused(error) }
             guard wasReady else { return nil }

@@ -142,7 +142,7 @@ package struct NodeFailure: Sendable, Equatable, Error {
     }
 
     package var effect: Effect
-    package var outcome: NodeReport.Outcome
+    package var outcome: NodeOutcome
     /// The redirection with which a Cluster refused the request.
     package var redirection: Redirection?
     /// Whether an acquire that may have been applied can be sent again under the same owner value.
@@ -150,14 +150,15 @@ package struct NodeFailure: Sendable, Equatable, Error {
 
     static let nonsense = NodeFailure(.ambiguous, .refused("sent an unexpected reply"))
 
-    package init(_ effect: Effect, _ outcome: NodeReport.Outcome) {
+    package init(_ effect: Effect, _ outcome: NodeOutcome) {
         self.effect = effect
         self.outcome = outcome
     }
 
     /// A server's error reply.
     package init(_ error: RedisServerError) {
-        self.init(Effect(error.outcome), .refused(error.message))
+        let cause: NodeOutcome.Cause? = error.refusedInScript.contains("INFO") ? .infoRefusedInScript : nil
+        self.init(Effect(error.outcome), .refused(error.message, cause))
         redirection = Redirection(error)
         if redirection == .unknownEndpoint { outcome = .refused(RedisURL.Endpoint.unknownAdvice) }
     }

@@ -373,23 +373,22 @@ final class RedisLockNode: MasterNode {
         }
     }
 
-    private func outcome(of error: RedisError) -> NodeReport.Outcome {
+    private func outcome(of error: RedisError) -> NodeOutcome {
+        let cause: NodeOutcome.Cause? = NodeOutcome.Cause(error)
         switch error.code {
         case .authenticationFailed, .refused, .invalidURL, .unsupportedTLS, .insecureCredentials, .unsupportedCommand:
-            return .refused(error.message)
+            return .refused(error.message, cause)
         case .timedOut: return silence
-        case .connectFailed, .connectTimedOut, .resolutionFailed: return .unreachable(withAnnouncer(error.message))
-        default: return .unreachable(error.message)
+        case .connectFailed, .connectTimedOut, .resolutionFailed:
+            return .unreachable(withAnnouncer(error.message), cause)
+        default: return .unreachable(error.message, cause)
         }
     }
 
     /// What to report of a request that got no answer. "No answer in time" would hide that there is no connection, and why.
-    var silence: NodeReport.Outcome {
-        guard let reason = history.outageReason ?? (announcer == nil ? nil : "\(connection.location) does not answer.")
-        else {
-            return .timedOut
-        }
-        return .unreachable(withAnnouncer(reason))
+    var silence: NodeOutcome {
+        if let outage = history.outage { return .unreachable(withAnnouncer(outage.message), NodeOutcome.Cause(outage)) }
+        return announcer == nil ? .timedOut : .unreachable(withAnnouncer("\(connection.location) does not answer."))
     }
 
     /// Who has announced the present address, if nothing has ever answered there.

@@ -64,7 +64,7 @@ extension LockError {
         let quorum = Quorum(of: labels.count)
         let failures = responses.compactMap(\.failure)
         guard quorum.isPrevented(by: failures.count) else { return nil }
-        let reports = zip(labels, responses).map { NodeReport(node: $0, outcome: $1.failure?.outcome ?? .notNeeded) }
+        let reports = zip(labels, responses).map { NodeReport($1.failure?.outcome ?? .notNeeded, at: $0) }
         if quorum.isPrevented(by: failures.count { $0.effect == .permanent }) {
             return .refusedByNodes(reports, names: [name], under: prefix)
         }
@@ -106,7 +106,7 @@ extension LockError {
         -> LockError
     {
         let names = request.terms.nameStrings
-        guard let reason = nodes.guardStatus(of: request.terms.names)?.sentence(for: reports[0].outcome) else {
+        guard let reason = nodes.guardStatus(of: request.terms.names)?.sentence(for: reports[0]) else {
             return unreachable(names, reports, waited: waited)
         }
         return LockError.outage("The lock \(names.quoted) was not granted: \(reason)", names: names, nodes: reports)
@@ -193,11 +193,11 @@ extension LockError {
                 "The server checks hash slots, but is not a Cluster; it may be a sharded Redis Enterprise database. "
                     + "Set `keyPrefix` to a prefix with a hash tag, such as \"shop:{locks}:\", which puts all keys of the "
                     + "locks into one slot, or use a database of one shard. \(reason)"
-            } else if reason.contains("master_replid") {
+            } else if refusal?.cause == .hiddenTerm {
                 "The failover guard cannot work on this server: \(reason)"
-            } else if reason.contains("INFO is refused inside a script") {
+            } else if refusal?.cause == .infoRefusedInScript {
                 "The failover guard calls INFO inside a script, which this server forbids, as Redis Cloud does. Allow it, use "
-                    + "Redlock, or set `failoverGuard` to `.unsafeOff` and rely on fencing tokens after a failover. \(reason)"
+                    + "Redlock, or set `failoverGuard = .unsafeOff` and rely on fencing tokens after a failover. \(reason)"
             } else if deniesKey(reason), !prefix.isEmpty {
                 "The Redis user may not access the keys under `keyPrefix`. Grant it \"~\(prefix)* &\(prefix)*\", as "
                     + "`docs/redis.md#the-user` describes, or use the prefix that it has been granted. \(reason)"

@@ -57,9 +57,9 @@ package struct AcquireRound {
         case won
         /// The node has granted the names, but has already accepted an equal or greater token.
         case passed
-        case lost(NodeReport.Outcome, NodeFailure.Effect?)
+        case lost(NodeOutcome, NodeFailure.Effect?)
         /// The round did not wait for the node, because it did not answer its previous request either.
-        case skipped(NodeReport.Outcome)
+        case skipped(NodeOutcome)
     }
 
     /// How many times an attempt may ask again with a greater token.
@@ -111,7 +111,7 @@ package struct AcquireRound {
     ///   - absences: why each node did not answer the last time it was asked; `nil` where it did.
     ///   - now: the present instant.
     package mutating func answered(
-        by node: Int, with response: NodeResponse, absences: [NodeReport.Outcome?] = [], at now: Instant
+        by node: Int, with response: NodeResponse, absences: [NodeOutcome?] = [], at now: Instant
     ) -> Action {
         switch state {
         case .granted: return .tellLease
@@ -152,7 +152,7 @@ package struct AcquireRound {
     /// An unresponsive node gets a release only once its outcome shows that the acquire may have reached it. Otherwise
     /// it would be flooded with one release for every attempt when it recovers. A release is deferred in this way only
     /// if the other nodes can form a majority and the client is not closing.
-    package mutating func abandon(absences: [NodeReport.Outcome?] = [], isClosing: Bool = false) -> [Release] {
+    package mutating func abandon(absences: [NodeOutcome?] = [], isClosing: Bool = false) -> [Release] {
         precondition(state != .granted, "An attempt that is \(state) is abandoned.")
         state = .failed
         let away = NodeSet(absences.indices.filter { absences[$0] != nil })
@@ -172,7 +172,7 @@ package struct AcquireRound {
     var mayHaveWritten: Bool { !mayHold.isEmpty }
 
     /// The outcome at each node; `nil` for a node that has not answered.
-    package var outcomes: [NodeReport.Outcome?] {
+    package var outcomes: [NodeOutcome?] {
         votes.map { vote in
             switch vote {
             case .pending: nil
@@ -219,7 +219,7 @@ package struct AcquireRound {
         }
     }
 
-    private mutating func lose(_ node: Int, _ outcome: NodeReport.Outcome, _ effect: NodeFailure.Effect?) {
+    private mutating func lose(_ node: Int, _ outcome: NodeOutcome, _ effect: NodeFailure.Effect?) {
         votes[node] = .lost(outcome, effect)
         if effect != .ambiguous, !mayHoldEarlier.contains(node) { mayHold.remove(node) }
     }
@@ -241,7 +241,7 @@ package struct AcquireRound {
 
     /// Decides without the nodes that did not answer their previous request either, provided that a majority has
     /// answered. Otherwise the grants that we already have would block everybody until the timeout.
-    private mutating func decide(without absences: [NodeReport.Outcome?]) -> Action {
+    private mutating func decide(without absences: [NodeOutcome?]) -> Action {
         let isAway = { (node: Int) in absences.indices.contains(node) && absences[node] != nil }
         guard quorum.nodes.allSatisfy({ votes[$0] != .pending || isAway($0) }) else { return .wait }
         let ours = count(of: .won) + count(of: .passed)
@@ -302,7 +302,7 @@ extension NodeResponse {
     }
 
     /// This response as the outcome of an ACQUIRE.
-    package var acquireOutcome: NodeReport.Outcome {
+    package var acquireOutcome: NodeOutcome {
         switch self {
         case .reply(.granted), .reply(.passed): .won
         case .reply(.queued(let place)): .heldByOther(remaining: .milliseconds(place.nextExpiry))
@@ -316,6 +316,6 @@ extension NodeResponse {
     }
 }
 
-extension NodeReport.Outcome {
+extension NodeOutcome {
     fileprivate var isHeldByOther: Bool { if case .heldByOther = self { true } else { false } }
 }

@@ -22,7 +22,7 @@ struct ExtendRound: Equatable {
         case pending, yes, no
         /// The node has extended the lease, but its clock has jumped.
         case unsteady
-        case silent(NodeReport.Outcome)
+        case silent(NodeOutcome)
     }
 
     private(set) var state = State.voting
@@ -47,7 +47,7 @@ struct ExtendRound: Equatable {
     var missing: [Int] { quorum.nodes.filter { votes[$0] == .no } }
 
     /// The outcome at each node; `nil` for a node that has not answered.
-    var outcomes: [NodeReport.Outcome?] {
+    var outcomes: [NodeOutcome?] {
         votes.map { vote in
             switch vote {
             case .pending: nil

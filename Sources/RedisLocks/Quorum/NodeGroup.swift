@@ -133,13 +133,13 @@ final class NodeGroup {
     }
 
     /// One report for each node, with its address. A node without an outcome was not needed.
-    func reports(_ outcomes: [NodeReport.Outcome?]) -> [NodeReport] {
-        zip(labels, outcomes).map { NodeReport(node: $0, outcome: $1 ?? .notNeeded) }
+    func reports(_ outcomes: [NodeOutcome?]) -> [NodeReport] {
+        zip(labels, outcomes).map { NodeReport($1 ?? .notNeeded, at: $0) }
     }
 
     /// The reports with their latencies, for metrics. A node that has not answered yet is reported with its last
     /// problem. Otherwise a missing minority, which no grant waits for, would go unnoticed.
-    func timings(_ outcomes: [NodeReport.Outcome?], latencies: [Int: Duration]) -> [NodeTiming] {
+    func timings(_ outcomes: [NodeOutcome?], latencies: [Int: Duration]) -> [NodeTiming] {
         let reports = reports(quorum.nodes.map { outcomes[$0] ?? health.trouble(at: $0) })
         return quorum.nodes.map { NodeTiming(report: reports[$0], latency: latencies[$0]) }
     }

@@ -6,16 +6,16 @@ struct NodeHealth {
         /// The node has answered, or has not been asked yet.
         case voting
         /// The node answers, but its quarantine or its clock keeps it from voting.
-        case abstaining(NodeReport.Outcome)
+        case abstaining(NodeOutcome)
         /// The node refuses requests until somebody changes a setting.
-        case refusing(NodeReport.Outcome)
+        case refusing(NodeOutcome)
         /// The node has failed to answer, most recently at the given instant.
-        case silent(NodeReport.Outcome, at: Instant)
+        case silent(NodeOutcome, at: Instant)
     }
 
     private(set) var states: [State]
     /// Why each node did not answer the last time it was asked; `nil` where it did.
-    private(set) var absences: [NodeReport.Outcome?]
+    private(set) var absences: [NodeOutcome?]
 
     init(_ quorum: Quorum) {
         states = Array(repeating: .voting, count: quorum.size)
@@ -35,7 +35,7 @@ struct NodeHealth {
 
     /// Records the outcome of an acquire. An abstention is remembered, because a grant does not wait for the slowest
     /// node and would otherwise never report it.
-    mutating func voted(_ node: Int, _ outcome: NodeReport.Outcome) {
+    mutating func voted(_ node: Int, _ outcome: NodeOutcome) {
         switch outcome {
         case .quarantined, .clockSkewed: states[node] = .abstaining(outcome)
         case .won, .heldByOther: states[node] = .voting
@@ -44,7 +44,7 @@ struct NodeHealth {
     }
 
     /// Why the node did not vote in its last answer; `nil` if it did.
-    func trouble(at node: Int) -> NodeReport.Outcome? {
+    func trouble(at node: Int) -> NodeOutcome? {
         switch states[node] {
         case .voting: nil
         case .abstaining(let outcome), .refusing(let outcome), .silent(let outcome, _): outcome

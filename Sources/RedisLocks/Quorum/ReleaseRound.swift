@@ -19,16 +19,16 @@ struct ReleaseRound: Equatable {
         /// A majority did not have the lease.
         case taken
         /// Why each node did not answer; `nil` where it did.
-        case unknown([NodeReport.Outcome?])
+        case unknown([NodeOutcome?])
     }
 
     private enum Vote: Equatable {
         case pending(retries: Int)
         case released, denied
-        case silent(NodeReport.Outcome?)
+        case silent(NodeOutcome?)
         /// The node is not asked, because it is unresponsive and never got the acquire. Otherwise it would get a
         /// release for each such lock when it recovers.
-        case spared(NodeReport.Outcome)
+        case spared(NodeOutcome)
     }
 
     private static let retries = 2
@@ -48,7 +48,7 @@ struct ReleaseRound: Equatable {
     ///   - names: the number of names that the lease covers.
     ///   - unreached: the nodes that no acquire has reached, so that there is nothing to release.
     ///   - absences: why each node did not answer the last time it was asked; `nil` where it did.
-    init(_ quorum: Quorum, names: Int, unreached: NodeSet, absences: [NodeReport.Outcome?]) {
+    init(_ quorum: Quorum, names: Int, unreached: NodeSet, absences: [NodeOutcome?]) {
         self.quorum = quorum
         self.names = names
         votes = quorum.nodes.map { node in
@@ -94,7 +94,7 @@ struct ReleaseRound: Equatable {
             return spared.map(Action.send)
         }
         guard isOver else { return [] }
-        let failures: [NodeReport.Outcome?] = votes.map { vote in
+        let failures: [NodeOutcome?] = votes.map { vote in
             switch vote {
             case .silent(let outcome): outcome
             case .spared(let outcome): outcome

@@ -34,7 +34,7 @@ struct AvailabilityTracker {
         views = Array(repeating: .unanswered, count: quorum.size)
     }
 
-    mutating func answered(by node: Int, _ outcome: NodeReport.Outcome, at now: Instant) {
+    mutating func answered(by node: Int, _ outcome: NodeOutcome, at now: Instant) {
         switch outcome {
         case .won:
             views[node] = .open

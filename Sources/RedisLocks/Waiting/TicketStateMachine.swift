@@ -98,7 +98,7 @@ struct TicketStateMachine {
 
     /// Handles a failed attempt. `outcomes` are the answers that decided it.
     mutating func refused(
-        _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], watching: NodeSet, at now: Instant,
+        _ refusal: AcquireRound.Refusal, outcomes: [NodeOutcome?], watching: NodeSet, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> Action {
         guard state == .attempting else { impossible("is refused") }
@@ -135,7 +135,7 @@ struct TicketStateMachine {
     /// Retries after the wait has ended if the name may be free, as it may be behind expired tickets or after a split
     /// vote.
     private mutating func afterBudget(
-        _ outcomes: [NodeReport.Outcome?], at now: Instant, using generator: inout some RandomNumberGenerator
+        _ outcomes: [NodeOutcome?], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Action {
         guard diagnosis.refusal?.isDueToOthers == true else { return leave(.giveUp) }
         let times = request.terms.times

@@ -9,7 +9,7 @@ struct WaitDiagnosis {
     private(set) var refusal: AcquireRound.Refusal?
     private let quorum: Quorum
     /// What each node said last.
-    private var outcomes: [Int: NodeReport.Outcome] = [:]
+    private var outcomes: [Int: NodeOutcome] = [:]
     /// The holder that each node named last.
     private var holderNames: [Int: String] = [:]
     /// The nodes that will refuse until somebody changes a setting.
@@ -29,7 +29,7 @@ struct WaitDiagnosis {
         return names.max { left, right in names.count { $0 == left } < names.count { $0 == right } }
     }
 
-    mutating func refused(_ refusal: AcquireRound.Refusal, outcomes decisive: [NodeReport.Outcome?]) {
+    mutating func refused(_ refusal: AcquireRound.Refusal, outcomes decisive: [NodeOutcome?]) {
         // Count late answers, too, because an attempt may be decided before all permanent refusals have arrived.
         self.refusal = quorum.isPrevented(by: refusing.count) ? .misconfigured : refusal
         for case (let node, let outcome?) in decisive.enumerated() { outcomes[node] = outcome }

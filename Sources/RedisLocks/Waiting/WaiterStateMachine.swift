@@ -186,7 +186,7 @@ struct WaiterStateMachine {
 
     /// Handles a failed attempt. `outcomes` are the answers that decided it, and `latency` is how long they took.
     mutating func refused(
-        _ refusal: AcquireRound.Refusal, outcomes: [NodeReport.Outcome?], latency: Duration, _ conditions: Conditions,
+        _ refusal: AcquireRound.Refusal, outcomes: [NodeOutcome?], latency: Duration, _ conditions: Conditions,
         using generator: inout some RandomNumberGenerator
     ) -> Action {
         guard state == .attempting else { impossible("is refused") }

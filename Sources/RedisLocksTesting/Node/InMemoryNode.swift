@@ -226,7 +226,7 @@ final class InMemoryNode: LockNode {
         answer(message.id, response, at: arrival)
     }
 
-    private func fail(_ id: UInt64, _ effect: NodeFailure.Effect, _ outcome: NodeReport.Outcome) {
+    private func fail(_ id: UInt64, _ effect: NodeFailure.Effect, _ outcome: NodeOutcome) {
         answer(id, .failure(NodeFailure(effect, outcome)), at: time.now)
     }
 

@@ -1,5 +1,12 @@
-extension ReservationError.Code {
+extension ReservationError {
     /// The HTTP status that suits this error, for servers that pass it on to a client.
+    ///
+    /// It is 503 if ``isLoginOutage`` is `true`, and otherwise the ``Code/httpStatus`` of the error's code.
+    public var httpStatus: Int { isLoginOutage ? 503 : code.httpStatus }
+}
+
+extension ReservationError.Code {
+    /// The HTTP status that suits this code. Prefer ``ReservationError/httpStatus``, which also covers a login outage.
     ///
     /// - 404: the reservation or the bucket does not exist.
     /// - 410: the hold has expired.

@@ -209,8 +209,12 @@ extension ReservationError {
 
     /// Converts a store's error.
     ///
-    /// - Parameter doubt: how much longer an attempt with an unknown outcome may still take effect.
-    init(_ error: StoreError, attempts: Int, doubt: Duration = .zero) {
+    /// - Parameters:
+    ///   - error: the error to convert.
+    ///   - attempts: how often the database was asked.
+    ///   - doubt: how much longer an attempt with an unknown outcome may still take effect.
+    @_spi(ReservationService)
+    public init(_ error: StoreError, attempts: Int, doubt: Duration = .zero) {
         if error.effect == .unknown {
             let wait = max(RetryAdvice.busy(attempts: attempts), RetryAdvice.jittered(doubt))
             self.init(.outcomeUnknown, error.message, retryAfter: wait, attempts: attempts)
@@ -222,9 +226,10 @@ extension ReservationError {
             case .unavailable: (.unavailable, RetryAdvice.busy(attempts: attempts))
             case .cancelled: (.cancelled, RetryAdvice.jittered(.seconds(1)))
             case .closed: (.closed, RetryAdvice.jittered(.seconds(1)))
-            case .misconfigured: (.misconfigured, nil)
+            case .misconfigured: (.misconfigured, error.isLoginOutage ? RetryAdvice.busy(attempts: attempts) : nil)
             case .refusedByConstraint, .failed: (.failed, nil)
             }
         self.init(code, error.message, retryAfter: wait, attempts: attempts)
+        cause = error.cause
     }
 }

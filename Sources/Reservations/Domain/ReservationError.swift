@@ -293,6 +293,8 @@ public struct ReservationError: Error, Sendable {
     /// Whether the request stayed in its waiting line although this call ended, for example because another task waits
     /// for it.
     var keepsPlace = false
+    /// What is behind a `misconfigured` error, if that is known.
+    @_spi(ReservationService) public internal(set) var cause: FailureCause?
 
     /// Creates an error, for example to test your error handling.
     ///
@@ -312,7 +314,8 @@ public struct ReservationError: Error, Sendable {
     ///
     /// It is `true` for `busy`, `unavailable`, `outcomeUnknown`, `idempotencyInProgress`, `queueFull`, `lineClosed` and
     /// `itemNotOpen`. For `outOfStock`, it is `true` if other buyers' holds would cover every shortfall. It is never
-    /// `true` for `seatUnavailable`, although a seat that is only held may become free.
+    /// `true` for `seatUnavailable`, although a seat that is only held may become free. For `misconfigured`, it equals
+    /// ``isLoginOutage``.
     ///
     /// It is also `true` for ``Code/cancelled`` and ``Code/closed``, because you can send the request again with the
     /// same idempotency key, to another process if this one is shutting down. A retry loop must therefore check for
@@ -322,6 +325,7 @@ public struct ReservationError: Error, Sendable {
         case .busy, .unavailable, .outcomeUnknown, .idempotencyInProgress, .queueFull, .lineClosed, .cancelled, .closed:
             true
         case .itemNotOpen: true
+        case .misconfigured: isLoginOutage
         case .outOfStock(let shortfalls): shortfalls.allSatisfy(\.mayBecomeAvailable)
         default: false
         }

@@ -164,7 +164,7 @@ public struct EventFeed: Sendable {
                     bookmark = page.bookmark
                     wait = .seconds(60)
                 } catch {
-                    guard error.isRetryable || error.isLoginOutage, error.code != .closed else { throw error }
+                    guard error.isRetryable, error.code != .closed else { throw error }
                     try? await Task.sleep(for: error.retryAfter ?? .seconds(1))
                 }
             }

@@ -102,6 +102,6 @@ struct Retry {
         "An earlier attempt got no response, and may still take effect. Repeat the call with the same arguments.")
 
     private func failure<Answer>(_ error: StoreError) -> Result<Answer, StoreError> {
-        .failure(StoreError(error.code, error.message, effect: wasInDoubt ? .unknown : .none, attempts: attempts))
+        .failure(error.restated(effect: wasInDoubt ? .unknown : .none, attempts: attempts))
     }
 }

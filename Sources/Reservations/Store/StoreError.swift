@@ -47,6 +47,8 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
     /// It is 0 if the call was never sent, for example because the store was closed or too many calls were waiting.
     public let attempts: Int
     package private(set) var detail: Detail?
+    /// What is behind a `misconfigured` error, if that is known.
+    @_spi(ReservationService) public package(set) var cause: FailureCause?
 
     /// Internal details from which the library decides how to retry or report the error.
     package enum Detail: Equatable, Sendable {
@@ -84,7 +86,14 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
 
     /// Returns a copy with the given total number of attempts.
     package func after(attempts: Int) -> StoreError {
-        StoreError(code, message, effect: effect, attempts: attempts).with(detail)
+        restated(effect: effect, attempts: attempts).with(detail)
+    }
+
+    /// Returns this failure as the result of another call. The cause stays, but the detail applies to one try only.
+    package func restated(effect: Effect = .none, attempts: Int = 1) -> StoreError {
+        var error: StoreError = StoreError(code, message, effect: effect, attempts: attempts)
+        error.cause = cause
+        return error
     }
 
     package func with(_ detail: Detail?) -> StoreError {

@@ -26,7 +26,7 @@ final class ConcurrencyLimiter: Sendable {
             case .failure(let error)
             where error.code == .unavailable || error.isLoginOutage
                 || error.code == .busy && result.attempts == 0 && buckets == 1:
-                let failure = StoreError(error.code, error.message).with(.exhausted)
+                let failure = error.restated().with(.exhausted)
                 return { _ in .result(StrategyResult(.failure(failure), attempts: 0), buckets: buckets) }
             default: return nil
             }

@@ -32,6 +32,8 @@ package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible
     package let message: String
     /// Whether the statements may have been committed although this is an error.
     package var effectIsUnknown = false
+    /// Whether a login that has worked before is refused.
+    var isLoginOutage: Bool = false
 
     package init(_ code: Code, _ message: String, sqlState: String? = nil, constraint: String? = nil) {
         self.code = code

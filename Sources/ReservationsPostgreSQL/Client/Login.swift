@@ -73,13 +73,16 @@ final class Login {
         // Class 53 is a lack of resources, which counts as an outage anyway.
         let isRefusal: Bool = error.code == .refused || error.code == .server && error.sqlState?.hasPrefix("53") != true
         guard isRefusal, history.hasLoggedIn else { return result }
-        return .failure(DatabaseError(.refused, LoginOutage.message(for: error.message), sqlState: error.sqlState))
+        var outage: DatabaseError = DatabaseError(
+            .refused, "\(error.message) \(LoginHistory.outageRemark)", sqlState: error.sqlState)
+        outage.isLoginOutage = true
+        return .failure(outage)
     }
 }
 
 extension DatabaseError {
     /// Whether waiting for a connection is useless.
-    var isPermanentRefusal: Bool { code == .refused && !LoginOutage.isReported(in: message) }
+    var isPermanentRefusal: Bool { code == .refused && !isLoginOutage }
 
     /// A proxy may repeat the token that it refuses.
     fileprivate func hiding(_ secret: String) -> DatabaseError {

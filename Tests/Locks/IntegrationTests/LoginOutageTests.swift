@@ -54,6 +54,7 @@ struct LoginOutageTests {
         async let resumed = locks.acquire("detached", resuming: handle, wait: .patient)
         let error = await #expect(throws: LockError.self) { try await locks.acquire("free", wait: .seconds(1)) }
         #expect(error?.code == code && error?.description.contains(cause) == true, "\(String(describing: error))")
+        #expect(error?.isRetryable == true && error?.isLoginOutage == (code == .misconfigured))
         #expect(await #expect(throws: LockError.self) { try await locks.connect() }?.code == code)
 
         try end()
@@ -65,6 +66,11 @@ struct LoginOutageTests {
             }
             #expect(lease.isValid)
         }
+        let inner = try #require(error)
+        let outer = await #expect(throws: LockError.self) { try await locks.withLock("outer") { _ in throw inner } }
+        #expect(outer?.isRetryable == false && outer?.isLoginOutage == inner.isLoginOutage)
+        let copied = inner.nodes.map { NodeReport(node: $0.node, outcome: $0.outcome) }
+        #expect(!LockError(.misconfigured, inner.message, nodes: copied).isLoginOutage, "the text decides nothing")
     }
 
     @Test(
@@ -138,7 +144,7 @@ struct LoginOutageTests {
             try await withClient(fleet.nodes, provider) { locks in
                 // If the client waited, its wait of one hour would exceed the test's time limit.
                 let error = await #expect(throws: LockError.self) { try await locks.acquire("x") }
-                #expect(error?.code == .misconfigured)
+                #expect(error?.code == .misconfigured && error?.isRetryable == false)
             }
         }
     }

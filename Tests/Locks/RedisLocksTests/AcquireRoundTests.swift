@@ -106,7 +106,7 @@ struct AcquireRoundTests {
 
     @Test("In a contended attempt, nodes that were down are not waited for, unless every possible majority needs them")
     func doWithout() {
-        let absences: [NodeReport.Outcome?] = [nil, nil, .timedOut]
+        let absences: [NodeOutcome?] = [nil, nil, .timedOut]
         var machine = machine(3)
         let (won, held) = (NodeResponse.reply(.granted(top: 7)), NodeResponse.reply(.held(remaining: 90)))
         expect(machine.answered(by: 0, with: won, absences: absences, at: at(1)), is: .wait, "node 1 may yet grant")

@@ -7,11 +7,11 @@ import Testing
 struct NodeHealthTests {
     enum Event {
         case answer(NodeResponse)
-        case vote(NodeReport.Outcome)
+        case vote(NodeOutcome)
     }
 
     static let now = Instant.now
-    static let quarantined = NodeReport.Outcome.quarantined(remaining: .seconds(1))
+    static let quarantined = NodeOutcome.quarantined(remaining: .seconds(1))
     static let silence = Event.answer(.failure(NodeFailure(.ambiguous, .timedOut)))
     static let refusal = Event.answer(.failure(NodeFailure(.permanent, .refused("NOPERM"))))
 

@@ -52,7 +52,7 @@ struct ReleaseRoundTests {
     @Test(arguments: rows)
     func transitions(_ row: Row) {
         let quorum = Quorum(of: row.nodes)
-        let absences = quorum.nodes.map { row.away.contains($0) ? NodeReport.Outcome.timedOut : nil }
+        let absences = quorum.nodes.map { row.away.contains($0) ? NodeOutcome.timedOut : nil }
         var round = ReleaseRound(quorum, names: 1, unreached: row.unreached, absences: absences)
         #expect(round.requests == quorum.nodes.filter { !row.unreached.contains($0) }.map { .send(to: $0) })
         for step in row.steps { expect(round.answered(by: step.node, with: step.response), is: step.actions) }

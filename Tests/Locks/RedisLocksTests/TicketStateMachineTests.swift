@@ -9,7 +9,7 @@ struct TicketStateMachineTests {
     enum Event {
         case begin
         case news(TicketStateMachine.News)
-        case refused(AcquireRound.Refusal, [NodeReport.Outcome?] = [])
+        case refused(AcquireRound.Refusal, [NodeOutcome?] = [])
         /// `time` and `watching` only change the conditions for later events.
         case time(Int64)
         case watching(NodeSet)

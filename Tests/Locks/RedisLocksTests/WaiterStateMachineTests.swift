@@ -12,7 +12,7 @@ struct WaiterStateMachineTests {
     enum Event {
         case first(pause: Int64? = nil)
         case timer, connected, measured
-        case refused(AcquireRound.Refusal, [NodeReport.Outcome?])
+        case refused(AcquireRound.Refusal, [NodeOutcome?])
         case news(WaiterStateMachine.News)
         /// The remaining cases only change the conditions for later events.
         case time(Int64)
@@ -35,7 +35,7 @@ struct WaiterStateMachineTests {
     static func at(_ milliseconds: Int64) -> Instant { start + .milliseconds(milliseconds) }
     static func query(_ number: Int) -> WaiterStateMachine.Query { .init(waiter: 1, number: number) }
 
-    static let heldOutcome = NodeReport.Outcome.heldByOther(remaining: .seconds(2))
+    static let heldOutcome = NodeOutcome.heldByOther(remaining: .seconds(2))
     static let held = Event.refused(.contended(hint: .seconds(2)), [heldOutcome])
     static let heldReply = NodeResponse.reply(.held(remaining: 2000))
     static let far = NodeGroup.Distance(nodes: [0], roundTrip: .seconds(9), isLasting: false)

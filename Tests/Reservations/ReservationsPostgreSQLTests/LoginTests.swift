@@ -63,6 +63,11 @@ struct LoginTests {
                 let error = await #expect(throws: StoreError.self) { try await store.lag() }
                 #expect(error?.code == ([.oldToken, .noLogin].contains(trouble) ? .misconfigured : .unavailable))
                 #expect(.now - start > .milliseconds(900), "the call has waited for a connection")
+                let payment = await #expect(throws: ReservationError.self) {
+                    try await service.confirm(ReservationID(), for: "ann", key: "payment")
+                }
+                #expect(payment?.isRetryable == true && payment?.httpStatus == 503 && payment?.retryAfter != nil)
+                #expect(payment?.isLoginOutage == (error?.code == .misconfigured))
 
                 current.withLock { $0 = nil }
                 _ = try await admin.query("ALTER ROLE rotating LOGIN")

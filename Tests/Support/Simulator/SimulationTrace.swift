@@ -53,7 +53,7 @@ extension NodeResponse {
     var summary: String {
         switch self {
         case .reply(let reply): "\(reply)".replacing("RedisLocks.NodeReply.", with: "")
-        case .failure(let failure): "\(failure.effect): \(NodeReport(node: "node", outcome: failure.outcome))"
+        case .failure(let failure): "\(failure.effect): \(NodeReport(failure.outcome, at: "node"))"
         }
     }
 }

@@ -88,6 +88,7 @@ extension DemoStage {
         options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
         let run =
             [Self.ownPath, "run", "--key", key, "--ttl", "\(ttl.wholeMilliseconds)ms", "--grace", "0"] + nodes.arguments
+        var complaints: [String] = []
         let result = try await Subprocess.run(
             .path("/bin/sh"),
             arguments: Arguments(["-c", Self.lifeline, "sh"] + run + ["--", "sh", "-c", script]),
@@ -109,14 +110,16 @@ extension DemoStage {
                     try await whenHeld(child)
                 case ("wrote", .some(let value)): narrator.wrote(name, Int(value))
                 case ("refused", .some(let value)): narrator.wasRefused(name, token: token, last: value)
-                // The loss is reported later, based on the exit status.
-                case _ where line.hasPrefix("redislock: the lease on"): break
-                default: narrator.say(name, line)
+                default: complaints.append(line)
                 }
                 // After the command's last line, resume a suspended `redislock`. One that was not suspended may already
                 // have exited.
                 if words.first == "wrote" || words.first == "refused" { try? child.send(.resume) }
             }
+        }
+        // The caller narrates a lost lease in its own words.
+        if result.terminationStatus != .exited(ExitStatus.leaseLost.code) {
+            for line in complaints { narrator.say(name, line) }
         }
         return result.terminationStatus
     }

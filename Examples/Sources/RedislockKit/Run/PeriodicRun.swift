@@ -42,7 +42,7 @@ package struct PeriodicRun: Sendable {
             if case .runningElsewhere = outcome { failure.lacksHolder = true }
             answer(.failure(failure))
         } catch let error as LockError {
-            if isGranted { loss.continuation.yield(error) } else { answer(.failure(failure(error))) }
+            if isGranted { loss.continuation.yield(error) } else { answer(.failure(Failure(error))) }
         } catch {
             if !isGranted { answer(.failure(Failure(.software, "\(error)"))) }
         }
@@ -68,11 +68,5 @@ package struct PeriodicRun: Sendable {
         case (.runningElsewhere, _):
             "the lock on \(key) was still held after a --wait of \(wait.forPeople), so the job may be running elsewhere"
         }
-    }
-
-    private func failure(_ error: LockError) -> Failure {
-        let failure = Failure(error)
-        guard case .occurrence = schedule else { return failure }
-        return Failure(failure.status, failure.sentence.replacing("The occurrence", with: "--occurrence"))
     }
 }

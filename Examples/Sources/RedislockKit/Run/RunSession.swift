@@ -93,7 +93,7 @@ package final class RunSession: Sendable {
         configuration.holderName = request.holderName
         configuration.waitsOutPauses = request.waitsOutPauses
         configuration.onPause = BackgroundLog.complain(ofPause:)
-        configuration.onUnexplainedSkip = { BackgroundLog.complain(RunReport.describeOccurrences(in: $0)) }
+        configuration.onUnexplainedSkip = { BackgroundLog.complain($0) }
         return configuration
     }
 

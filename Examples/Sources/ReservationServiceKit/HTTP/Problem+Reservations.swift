@@ -1,11 +1,11 @@
 import Hummingbird
-import Reservations
+@_spi(ReservationService) import Reservations
 
 extension Problem {
     /// - Parameter catalogue: Supplies the item titles that buyers see.
     package init(_ error: ReservationError, _ catalogue: Catalogue) {
         self.init(
-            code: error.code.name, status: HTTPResponse.Status(code: error.code.httpStatus),
+            code: error.code.name, status: HTTPResponse.Status(code: error.httpStatus),
             isRetryable: error.isRetryable,
             retryAfter: error.retryAfter, members: Self.members(of: error)
         ) { language in error.sentence(in: language) { catalogue.title(of: $0, in: language) } }
@@ -103,7 +103,7 @@ extension ReservationError {
     /// Converts the error of a read that went directly to the store.
     init(reading error: StoreError) {
         if error.code == .misconfigured {
-            self.init(.misconfigured, error.message)
+            self.init(error, attempts: 0)
         } else {
             self.init(.unavailable, error.message, retryAfter: .seconds(1))
         }

@@ -52,7 +52,7 @@ struct ErrorMiddleware: RouterMiddleware {
         do {
             return try await next(request, context)
         } catch let error as ReservationError {
-            var response: HTTPError = HTTPError(.init(code: error.code.httpStatus), message: error.sentence(in: "en"))
+            var response: HTTPError = HTTPError(.init(code: error.httpStatus), message: error.sentence(in: "en"))
             response.headers[.retryAfter] = error.retryAfter.map { "\(Int(($0 / .seconds(1)).rounded(.up)))" }
             throw response
         } catch let error as LockError where error.isRetryable {

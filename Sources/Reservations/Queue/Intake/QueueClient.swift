@@ -135,7 +135,7 @@ struct QueueClient: Sendable {
         do throws(ReservationError) {
             return try await leave(ticket)
         } catch {
-            guard error.code == .unavailable || error.code.name == "busy" || error.isLoginOutage else { throw error }
+            guard error.code == .unavailable || error.code == .busy || error.isLoginOutage else { throw error }
             throw ReservationError(
                 .outcomeUnknown,
                 "The request exceeded `maximumWait` and could not be removed from the queue: ask for its ticket, or withdraw it.",

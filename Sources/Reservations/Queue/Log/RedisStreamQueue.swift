@@ -417,6 +417,7 @@ extension QueueError {
             default: error.isPermanent ? .misconfigured : .unavailable
             }
         self.init(code, error.message)
+        isLoginOutage = code == .misconfigured && error.isLoginOutage
     }
 
     fileprivate init(_ error: RedisServerError) {

@@ -257,6 +257,7 @@ public struct QueueError: Error, Sendable, CustomStringConvertible {
     public let code: Code
     /// A sentence that describes the failure. It contains no secrets, so you can log it.
     public let message: String
+    var isLoginOutage: Bool = false
 
     /// Creates an error for a queue to throw. The message must not contain secrets.
     public init(_ code: Code, _ message: String) {

@@ -32,11 +32,14 @@ let package = Package(
         .library(name: "ReservationsSQLite", targets: ["ReservationsSQLite"]),
     ],
     traits: [
-        .trait(name: "TLS", description: "Connects to rediss:// addresses by OpenSSL: needs libssl-dev.")
+        .trait(name: "TLS", description: "Connects to rediss:// addresses by OpenSSL: needs libssl-dev."),
+        .trait(
+            name: "ConfigurationSupport", description: "Reads the servers and settings through swift-configuration."),
     ],
     // These bounds are those of the libraries. The tests need swift-log 1.7.0 and swift-distributed-tracing 1.3.0.
     dependencies: [
         .package(url: "https://github.com/apple/swift-collections", from: "1.1.0"),
+        .package(url: "https://github.com/apple/swift-configuration", from: "1.0.2", traits: []),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.1.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.5.0"),
@@ -67,6 +70,9 @@ let package = Package(
             name: "RedisLocks",
             dependencies: [
                 "CRedisLocksFiles", "Hiredis", "Reactor",
+                .product(
+                    name: "Configuration", package: "swift-configuration",
+                    condition: .when(traits: ["ConfigurationSupport"])),
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "Metrics", package: "swift-metrics"),

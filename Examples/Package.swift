@@ -9,8 +9,9 @@ let package = Package(
         .executable(name: "reservation-service", targets: ["reservation-service"]),
     ],
     dependencies: [
-        .package(name: "swift-redis-locks", path: "..", traits: ["TLS"]),
+        .package(name: "swift-redis-locks", path: "..", traits: ["ConfigurationSupport", "TLS"]),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.5.0"),
+        .package(url: "https://github.com/apple/swift-configuration", from: "1.0.2", traits: []),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.3.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.11.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.5.0"),
@@ -91,6 +92,7 @@ let package = Package(
         .executableTarget(
             name: "Starter",
             dependencies: [
+                .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
@@ -138,6 +140,7 @@ let package = Package(
                 "SuiteSupport",
                 "TestSupport",
                 "redislock",
+                .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "RedisLocks", package: "swift-redis-locks"),
                 .product(name: "Subprocess", package: "swift-subprocess"),
                 .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.linux])),

@@ -1,10 +1,10 @@
 # Build the image in your copy of the starter, whose manifest names the path ../swift-redis-locks:
 #
 #     docker build --build-context library=../swift-redis-locks --tag my-shop .
-#     docker run --env DATABASE_URL --env REDIS_URL --volume documents:/data --publish 127.0.0.1:8080:8080 my-shop
+#     docker run --env DATABASE_URL --env REDISLOCK_NODES --volume documents:/data --publish 127.0.0.1:8080:8080 my-shop
 #
 # Inside the container, localhost is the container itself, so the two URLs must name other hosts.
-# For a rediss:// URL, add `traits: ["TLS"]` to the library's line in Package.swift.
+# For a rediss:// URL, add "TLS" to the library's traits in Package.swift.
 
 FROM swift:6.3-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends libhiredis-dev libpq-dev libsqlite3-dev libssl-dev

@@ -279,7 +279,8 @@ final class Connector: LinkDelegate {
         cancelTimer()
         abandonLookups()
         addresses = []
-        let error: RedisError = recording(error)
+        var error: RedisError = recording(error)
+        if let caveat = endpoints.caveat { error = error.appending(caveat) }
         enterBackOff(after: error)
         owner?.connectorDidFail(error)
     }

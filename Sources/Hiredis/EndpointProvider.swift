@@ -4,6 +4,13 @@ import Reactor
 package protocol EndpointProvider: Sendable {
     /// Called on the Reactor, and calls `completion` there, once. An answer after `connectTimeout` is ignored.
     func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void)
+
+    /// Why the last answer may be out of date, as a sentence for the error of a failed connection.
+    var caveat: String? { get }
+}
+
+extension EndpointProvider {
+    package var caveat: String? { nil }
 }
 
 /// A server that is always where its URL says.

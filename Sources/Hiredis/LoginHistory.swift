@@ -1,3 +1,5 @@
+import Reactor
+
 /// Remembers whether a client has logged in to a server, or to any server of a Sentinel service or a Cluster.
 ///
 /// After that, a refused login is an outage and no mistake in the settings: tokens expire, certificates are replaced,
@@ -8,19 +10,21 @@ package final class LoginHistory: @unchecked Sendable {
     /// Ends the message of a refusal that counts as an outage.
     package static let outageRemark: String = "This client has logged in before, so it will try again."
 
-    /// Gets the reason when a login fails after an earlier success, but not when a server repeats its last reason.
+    /// Gets the reason when a login fails after an earlier success. If a server repeats its reason, that is once a minute.
     package var onFailure: (String) -> Void
     package var hasLoggedIn: Bool = false
-    private var lastReasons: [String: String] = [:]
+    private var lastReports: [String: (reason: String, time: Instant)] = [:]
 
     package init(onFailure: @escaping (String) -> Void = { _ in }) {
         self.onFailure = onFailure
     }
 
-    package func failed(at server: String, because reason: String) {
-        guard hasLoggedIn, lastReasons.updateValue(reason, forKey: server) != reason else { return }
+    package func failed(at server: String, because reason: String, now: Instant = .now) {
+        guard hasLoggedIn else { return }
+        if let last = lastReports[server], last.reason == reason, now - last.time < .seconds(60) { return }
+        lastReports[server] = (reason, now)
         onFailure(reason)
     }
 
-    package func succeeded(at server: String) { lastReasons[server] = nil }
+    package func succeeded(at server: String) { lastReports[server] = nil }
 }

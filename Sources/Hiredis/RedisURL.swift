@@ -94,7 +94,7 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
     }
 
     /// The same addresses, with the Sentinels' credentials instead of the master's.
-    var ofSentinels: RedisURL {
+    package var ofSentinels: RedisURL {
         guard case .sentinel(let service) = topology else { return self }
         var url = RedisURL(endpoint: endpoint, user: service.user, password: service.password, tls: tls)
         url.furtherSeeds = furtherSeeds
@@ -131,11 +131,16 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
 
     /// ``checkCredentials(for:)`` for each address. Those that are discovered are checked when they are connected to.
     package func checkSeeds(for configuration: RedisConfiguration) throws(RedisError) {
-        var withoutProvider = configuration
-        withoutProvider.credentials = nil
+        var forSentinels = configuration
+        forSentinels.credentials = configuration.sentinelCredentials
+        if case .sentinel(let service) = topology, service.user != nil, service.password == nil,
+            configuration.sentinelCredentials == nil
+        {
+            throw .invalidURL("has a sentinel_username but no sentinel_password; add it, or set `sentinelCredentials`")
+        }
         for seed in seeds {
             try at(seed).checkCredentials(for: configuration)
-            if case .sentinel = topology { try ofSentinels.at(seed).checkCredentials(for: withoutProvider) }
+            if case .sentinel = topology { try ofSentinels.at(seed).checkCredentials(for: forSentinels) }
         }
     }
 

@@ -105,9 +105,6 @@ struct RedisURLParser {
         guard !name.isEmpty, name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
             throw .invalidURL("names no service; add the master's name, as in redis+sentinel://host/NAME")
         }
-        guard query.sentinelUser == nil || query.sentinelPassword != nil else {
-            throw .invalidURL("has a sentinel_username but no sentinel_password")
-        }
         return RedisURL.SentinelService(name: name, user: query.sentinelUser, password: query.sentinelPassword)
     }
 

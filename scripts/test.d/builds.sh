@@ -55,8 +55,11 @@ build_older_fleets() {
 build_released_services() { Tests/Compatibility/imports --build; }
 older_releases() { releases | sed '$d'; }
 
-# Builds with the trait TLS, like the other packages that share this build folder.
-build_workers() { optimize . --product lock-worker --traits TLS && optimize . --product reservation-worker --traits TLS; }
+# Builds with the traits of Examples, which shares this build folder.
+build_workers() {
+    local traits=(--traits 'TLS,ConfigurationSupport')
+    optimize . --product lock-worker "${traits[@]}" && optimize . --product reservation-worker "${traits[@]}"
+}
 build_redislock() { optimize Examples --product redislock; }
 build_service() { optimize Examples; }
 build_harness() { optimize Benchmarks --build-tests; }

@@ -55,6 +55,10 @@ package struct BackgroundLog: LogHandler {
         complain("waiting for the servers' pause to end. \(Failure.namingFlags(in: error.message))")
     }
 
+    @Sendable static func complain(ofLogin reason: String) {
+        complain("cannot log in, and keeps trying: \(Failure.namingFlags(in: reason))")
+    }
+
     /// Returns when the whole log has been written. If that takes more than a second, ends the process immediately with
     /// `status`, because `exit` would also wait for the log's reader.
     package static func finish(orEndWith status: ExitStatus) {

@@ -7,10 +7,13 @@ package struct ClientOptions: ParsableArguments {
             """
             Read the Redis password from this file instead of the URL. The file is read again for each connection.
             """, valueName: "file"),
-        transform: { path in
-            do throws(Failure) { return try PasswordFile(path) } catch { throw ValidationError(error.sentence) }
-        })
+        transform: openPasswordFile)
     var passwordFile: PasswordFile?
+
+    @Option(
+        help: ArgumentHelp("Like --password-file, but for the password of the Sentinels.", valueName: "file"),
+        transform: openPasswordFile)
+    var sentinelPasswordFile: PasswordFile?
 
     @Flag(
         help: """
@@ -39,8 +42,13 @@ package struct ClientOptions: ParsableArguments {
 
     package func apply(to set: inout NodeSet) {
         set.passwordFile = passwordFile
+        set.sentinelPasswordFile = sentinelPasswordFile
         set.allowsEviction = unsafeAllowEviction
         set.nodeTimeout = nodeTimeout
         set.connectTimeout = connectTimeout
     }
+}
+
+private func openPasswordFile(_ path: String) throws -> PasswordFile {
+    do throws(Failure) { return try PasswordFile(path) } catch { throw ValidationError(error.sentence) }
 }

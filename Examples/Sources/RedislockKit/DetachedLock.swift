@@ -1,5 +1,5 @@
 import Logging
-import RedisLocks
+@_spi(Redislock) import RedisLocks
 
 #if canImport(Darwin)
     import Darwin
@@ -56,7 +56,9 @@ package struct DetachedLock: Sendable {
     package func release(_ handle: LockHandle, wait: Duration?) async -> OneShot.Answer {
         let ttl: Duration = shot.nodes.maximumTTL
         let wait: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: ttl)
-        return await shot.withLocks(shot.nodes.configuration(ttl: ttl)) { locks in
+        var configuration: RedisLocks.Configuration = shot.nodes.configuration(ttl: ttl)
+        configuration.recordsTerms = false
+        return await shot.withLocks(configuration) { locks in
             try await locks.release(key, handle: handle, wait: .upTo(wait))
             return (.success, nil)
         }

@@ -11,18 +11,22 @@ struct FailoverOptions: ParsableArguments {
             """,
             discussion: """
                 Half of the replicas, rounded up, must confirm each grant and renewal. The default is 2 for \
-                redis+sentinel:// and redis+cluster://. For other URLs, the guard is off by default.
+                redis+sentinel:// and redis+cluster://. For other URLs, the guard is off by default. [env: REDISLOCK_REPLICAS]
                 """, valueName: "n"))
     var replicas: Int?
 
     @Flag(
         help: """
             Make a new master pause, but do not wait for replicas to confirm grants. An old master that is cut \
-            off may then grant the same lock as the new one.
+            off may then grant the same lock as the new one. [env: REDISLOCK_UNSAFE_FAILOVER_PAUSE_ONLY]
             """)
     var unsafeFailoverPauseOnly = false
 
-    @Flag(help: "Turn off the failover guard. After a failover, two clients may hold the same lock.")
+    @Flag(
+        help: """
+            Turn off the failover guard. After a failover, two clients may hold the same lock. \
+            [env: REDISLOCK_UNSAFE_NO_FAILOVER_GUARD]
+            """)
     var unsafeNoFailoverGuard = false
 
     func validate() throws {
@@ -33,33 +37,10 @@ struct FailoverOptions: ParsableArguments {
         }
     }
 
-    var choice: FailoverGuardChoice {
-        if let replicas { return .replicas(replicas) }
-        if unsafeFailoverPauseOnly { return .pauseOnly }
-        return unsafeNoFailoverGuard ? .off : .automatic
-    }
-}
-
-/// The library's setting, in a form that can be passed on to another process.
-package enum FailoverGuardChoice: Sendable, Equatable {
-    case automatic, pauseOnly, off
-    case replicas(Int)
-
-    var setting: RedisLocks.Configuration.FailoverGuard {
-        switch self {
-        case .automatic: .automatic
-        case .pauseOnly: .unsafePauseOnly
-        case .off: .unsafeOff
-        case .replicas(let count): .on(replicas: count)
-        }
-    }
-
-    var arguments: [String] {
-        switch self {
-        case .automatic: []
-        case .pauseOnly: ["--unsafe-failover-pause-only"]
-        case .off: ["--unsafe-no-failover-guard"]
-        case .replicas(let count): ["--replicas", "\(count)"]
-        }
+    /// The mode that the flags choose; `nil` if there are none.
+    var mode: RedisLocks.Configuration.FailoverGuard? {
+        if let replicas { return .on(replicas: replicas) }
+        if unsafeFailoverPauseOnly { return .unsafePauseOnly }
+        return unsafeNoFailoverGuard ? .unsafeOff : nil
     }
 }

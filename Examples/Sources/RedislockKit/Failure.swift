@@ -26,6 +26,7 @@ package struct Failure: Error, Sendable, Equatable {
         "failoverGuard = .unsafePauseOnly": "--unsafe-failover-pause-only",
         "failoverGuard = .unsafeOff": "--unsafe-no-failover-guard",
         "restartGuard = .on": "--restart-guard", "occurrence": "--occurrence",
+        "sentinelCredentials": "--sentinel-password-file",
         "unsafeAllowPlaintextPasswords": "--unsafe-plaintext-password",
         "unsafeAllowEviction": "--unsafe-allow-eviction",
         "nodeTimeout": "--node-timeout", "connectTimeout": "--connect-timeout", "driftFactor": "--drift-factor",

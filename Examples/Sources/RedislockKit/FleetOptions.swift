@@ -1,11 +1,11 @@
 import ArgumentParser
-import RedisLocks
+@_spi(Redislock) import RedisLocks
 
 /// The options that must be the same in every process of a fleet.
 package struct FleetOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Begin every key and channel in Redis with this text, such as shop:. The default is REDISLOCK_KEY_PREFIX.",
+            "Begin every key and channel in Redis with this text, such as shop:. [env: REDISLOCK_KEY_PREFIX]",
             discussion: """
                 All clients that share locks must use the same prefix. A sharded database behind one address needs a \
                 prefix with a hash tag, such as shop:{locks}:.
@@ -19,18 +19,18 @@ package struct FleetOptions: ParsableArguments {
             discussion: """
                 All clients must use the same value. With several nodes, a node that is new, has restarted or was \
                 emptied does not vote for a little longer than this, so that any locks it has lost expire first. \
-                Under the failover guard, a new master may pause for the same time.
+                Under the failover guard, a new master may pause for the same time. [env: REDISLOCK_MAXIMUM_TTL]
                 """,
             valueName: "duration"
         ),
         transform: duration
     )
-    package var maximumTTL = Duration.seconds(60)
+    var maximumTTL: Duration?
 
     @Option(
         help: """
             How much faster or slower a node's clock may run than this machine's, as a fraction from 0 to 0.1. The \
-            default is 0.01.
+            default is 0.01. [env: REDISLOCK_DRIFT_FACTOR]
             """)
     var driftFactor: Double?
 
@@ -38,7 +38,7 @@ package struct FleetOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             How far a node's clock may differ from the other nodes' clocks before its vote is ignored, from 10ms \
-            to 1s. The default is 1s.
+            to 1s. The default is 1s. [env: REDISLOCK_MAXIMUM_CLOCK_SKEW]
             """,
             valueName: "duration"),
         transform: duration)
@@ -48,13 +48,14 @@ package struct FleetOptions: ParsableArguments {
         name: .customLong("durable-node"),
         help: ArgumentHelp(
             "Like --durable, but only for the nth node in the list, counting from 1. You can repeat this option.",
+            discussion: "[env: REDISLOCK_DURABLE_NODES, such as 1,3]",
             valueName: "n"))
     var durableNodes: [Int] = []
 
     @Flag(
         help: """
             Declare that all nodes run with appendonly yes and appendfsync always, so that they can vote immediately \
-            after a restart.
+            after a restart. [env: REDISLOCK_DURABLE]
             """)
     var durable = false
 
@@ -62,7 +63,7 @@ package struct FleetOptions: ParsableArguments {
         name: .customLong("restart-guard"),
         help: """
             Make a single node wait after a restart before it grants locks, as Redlock nodes do by default. Use \
-            this flag if your programs set restartGuard to .on.
+            this flag if your programs set restartGuard to .on. [env: REDISLOCK_RESTART_GUARD]
             """)
     var hasRestartGuard = false
 
@@ -70,7 +71,7 @@ package struct FleetOptions: ParsableArguments {
         name: .customLong("unsafe-no-restart-guard"),
         help: """
             Let nodes vote immediately after a restart. Two clients may then hold the same lock, and with several \
-            nodes they may even get the same fencing token.
+            nodes they may even get the same fencing token. [env: REDISLOCK_UNSAFE_NO_RESTART_GUARD]
             """)
     var noRestartGuard = false
 
@@ -79,7 +80,7 @@ package struct FleetOptions: ParsableArguments {
     package init() {}
 
     package func validate() throws {
-        guard (Duration.milliseconds(100)...Duration.seconds(86_400)).contains(maximumTTL) else {
+        if let maximumTTL, !(Duration.milliseconds(100)...Duration.seconds(86_400)).contains(maximumTTL) {
             throw ValidationError("--maximum-ttl must be between 100ms and 24h")
         }
         guard !hasRestartGuard || !noRestartGuard else {
@@ -87,30 +88,42 @@ package struct FleetOptions: ParsableArguments {
         }
     }
 
-    package func apply(to set: inout NodeSet) throws(Failure) {
+    /// Applies the flags, and the variables of the other settings. Private servers get no variables.
+    package func apply(to set: inout NodeSet, isPrivate: Bool = false) throws(Failure) {
         if let stray = durableNodes.first(where: { $0 < 1 || $0 > set.urls.count }) {
             throw Failure(.usage, "--durable-node is \(stray), but the nodes are numbered from 1 to \(set.urls.count)")
         }
-        set.keyPrefix = keyPrefix ?? String(NodeList.unquoted(Console.environment("REDISLOCK_KEY_PREFIX")))
-        set.durableNodes = Set(durableNodes)
-        set.maximumClockSkew = maximumClockSkew
-        set.maximumTTL = maximumTTL
-        set.driftFactor = driftFactor
-        set.areDurable = durable
-        set.restartGuard = restartGuard
-        set.failoverGuard = failover.choice
+        let keys: [FleetSettings.Key] = isPrivate ? [] : FleetSettings.Key.allCases.filter { !hasFlag(for: $0) }
+        let variables: FleetSettings = try FleetVariables.read(keys, for: set.urls)
+        set.keyPrefix = keyPrefix ?? variables.configuration.keyPrefix
+        set.durableNodes = durable ? Set(1..<set.urls.count + 1) : variables.durableNodes.union(durableNodes)
+        set.maximumClockSkew = maximumClockSkew ?? variables.configuration.maximumClockSkew
+        set.maximumTTL = maximumTTL ?? variables.configuration.maximumTTL
+        set.driftFactor = driftFactor ?? variables.configuration.driftFactor
+        set.restartGuard = restartGuard ?? variables.configuration.restartGuard
+        set.failoverGuard = failover.mode ?? variables.configuration.failoverGuard
     }
 
-    private var restartGuard: RedisLocks.Configuration.RestartGuard {
+    private func hasFlag(for key: FleetSettings.Key) -> Bool {
+        switch key {
+        case .keyPrefix: keyPrefix != nil
+        case .maximumTTL: maximumTTL != nil
+        case .driftFactor: driftFactor != nil
+        case .maximumClockSkew: maximumClockSkew != nil
+        case .durable, .durableNodes: durable || !durableNodes.isEmpty
+        case .restartGuard, .unsafeNoRestartGuard: restartGuard != nil
+        case .replicas, .unsafeFailoverPauseOnly, .unsafeNoFailoverGuard: failover.mode != nil
+        }
+    }
+
+    private var restartGuard: RedisLocks.Configuration.RestartGuard? {
         if noRestartGuard { return .unsafeOff }
-        return hasRestartGuard ? .on : .automatic
+        return hasRestartGuard ? .on : nil
     }
 
     /// Whether all options have their default values.
     package var isDefault: Bool {
-        maximumTTL == .seconds(60) && !durable && restartGuard == .automatic && driftFactor == nil
-            && maximumClockSkew == nil && keyPrefix == nil
-            && durableNodes.isEmpty && failover.choice == .automatic
+        FleetSettings.Key.allCases.allSatisfy { !hasFlag(for: $0) || $0 == .maximumTTL && maximumTTL == .seconds(60) }
     }
 }
 

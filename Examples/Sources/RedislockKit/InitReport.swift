@@ -6,6 +6,8 @@ struct InitReport {
         case initialized
         /// This node or another one has fencing tokens under this key, so no node was changed.
         case holdsTokens(String)
+        /// No node has fencing tokens, but this key has clients that wait for the pause to end.
+        case hasWaiters(String, pause: Duration?)
         /// The node was not changed, because another node could not be checked.
         case skipped
         /// The node is reachable but refuses this client, because of a password, a permission or a setting.
@@ -27,6 +29,7 @@ struct InitReport {
             outcome =
                 switch node.outcome {
                 case .initialized: .initialized
+                case .refused(let key) where node.hasWaiters: .hasWaiters(key, pause: node.remainingPause)
                 case .refused(let key): .holdsTokens(key)
                 case .skipped: .skipped
                 case .failed(let reason): .refused(Failure.namingFlags(in: reason))
@@ -39,6 +42,9 @@ struct InitReport {
             case .initialized: "\(label): initialized; it votes from now on"
             case .holdsTokens(let key):
                 "\(label): not changed; a node of the set holds fencing tokens (\(key)), so this one may have forgotten locks"
+            case .hasWaiters(let key, let pause):
+                "\(label): not changed; clients are already waiting for a lock (\(key))"
+                    + (pause.map { ", and the pause lasts another \($0.forPeople)" } ?? "")
             case .skipped: "\(label): not changed; not every node could be asked whether it has voted"
             case .refused(let reason): "\(label): refused: \(reason)"
             case .failed(let reason): "\(label): failed: \(reason)"
@@ -51,8 +57,19 @@ struct InitReport {
     /// One line for each node.
     var text: String { nodes.map(\.text).joined(separator: "\n") }
 
-    private var hasTokens: Bool {
-        nodes.contains { if case .holdsTokens = $0.outcome { true } else { false } }
+    private var hint: String {
+        for node in nodes {
+            switch node.outcome {
+            case .holdsTokens:
+                return "; wait until a restarted node votes again by itself, or add --force if nobody holds a lock"
+            case .hasWaiters:
+                return
+                    "; clients are already waiting, and after a loss of data that may be the only sign of a holder, so "
+                    + "let the pause end by itself"
+            default: continue
+            }
+        }
+        return ""
     }
 
     var exitStatus: ExitStatus {
@@ -61,7 +78,7 @@ struct InitReport {
             switch node.outcome {
             case .initialized: continue
             case .failed, .skipped: status = .unreachable
-            case .holdsTokens, .refused: return .configuration
+            case .holdsTokens, .hasWaiters, .refused: return .configuration
             }
         }
         return status
@@ -71,9 +88,6 @@ struct InitReport {
     var sentence: String? {
         let missing = nodes.count { $0.outcome != .initialized }
         guard missing > 0 else { return nil }
-        let hint =
-            hasTokens
-            ? "; wait until a restarted node votes again by itself, or add --force if nobody holds a lock" : ""
         return "\(missing) of \(nodes.count) nodes \(missing == 1 ? "was" : "were") not initialized\(hint)"
     }
 }

@@ -1,3 +1,5 @@
+@_spi(Redislock) import RedisLocks
+
 /// Reads the nodes' URLs from the command line or the environment.
 package enum NodeList {
     package static let variable = "REDISLOCK_NODES"
@@ -18,18 +20,7 @@ package enum NodeList {
         return options.flatMap { list($0).isEmpty ? [$0] : list($0) }
     }
 
-    /// The URLs in a list. Each begins with its scheme, so any other comma belongs to a password or to a list of hosts.
-    package static func list(_ text: String?) -> [String] {
-        let urls = unquoted(text).split(separator: #/[,;\s]+(?=["']?[A-Za-z+]+://)/#)
-        return urls.map { String($0.replacing(/^[,\s]+|[,\s]+$/, with: "")) }.filter { !$0.isEmpty }
-    }
-
-    /// Removes what an environment file may leave around a value: a byte order mark, white space and quotes.
-    static func unquoted(_ value: String?) -> Substring {
-        let text: Substring = (value ?? "").drop { $0 == "\u{FEFF}" }.trimmed
-        guard let quoted = text.wholeMatch(of: #/"([^"]*)"|'([^']*)'/#) else { return text }
-        return quoted.1 ?? quoted.2 ?? text
-    }
+    package static func list(_ text: String?) -> [String] { SettingText.urls(in: text) }
 
     /// Whether it is the URL of Sentinels or of a Cluster.
     static func isDiscovered(_ url: Substring) -> Bool {
@@ -38,13 +29,5 @@ package enum NodeList {
 
     private static func scheme(of url: Substring) -> String? {
         url.prefixMatch(of: #/[\s\u{FEFF}"']*([A-Za-z+]+):///#)?.1.lowercased()
-    }
-}
-
-extension Substring {
-    var trimmed: Substring {
-        var text = self.drop(while: \.isWhitespace)
-        while text.last?.isWhitespace == true { text.removeLast() }
-        return text
     }
 }

@@ -1,18 +1,17 @@
-import RedisLocks
+@_spi(Redislock) import RedisLocks
 
 /// The Redis nodes, and the client settings for them, on most of which the whole fleet must agree.
 package struct NodeSet: Sendable {
     package var urls: [String]
     package var keyPrefix: String = ""
     package var allowsPlaintextPassword = false
-    /// Every node writes with `appendfsync always`.
-    package var areDurable = false
-    /// The positions of the durable nodes in `urls`, counting from 1, if only some are durable.
+    /// The positions of the durable nodes in `urls`, counting from 1.
     package var durableNodes: Set<Int> = []
     package var passwordFile: PasswordFile?
+    package var sentinelPasswordFile: PasswordFile?
     package var maximumTTL: Duration = .seconds(60)
     package var restartGuard = RedisLocks.Configuration.RestartGuard.automatic
-    package var failoverGuard = FailoverGuardChoice.automatic
+    package var failoverGuard = RedisLocks.Configuration.FailoverGuard.automatic
     package var allowsEviction = false
     package var batchesRequests: Bool = true
     // `nil` leaves the library's default.
@@ -35,11 +34,11 @@ package struct NodeSet: Sendable {
 
     /// Whether the failover guard counts replicas and waits for their confirmations.
     var countsReplicas: Bool {
-        if case .replicas = failoverGuard { return true }
-        return failoverGuard == .automatic && urls.contains { NodeList.isDiscovered($0[...]) }
+        if failoverGuard == .automatic { return urls.contains { NodeList.isDiscovered($0[...]) } }
+        return failoverGuard != .unsafePauseOnly && failoverGuard != .unsafeOff
     }
 
-    package var hasFailoverGuard: Bool { countsReplicas || failoverGuard == .pauseOnly }
+    package var hasFailoverGuard: Bool { countsReplicas || failoverGuard == .unsafePauseOnly }
 
     /// Returns a default wait. Under the failover guard keys last longer, so the wait is extended to outlast the key of
     /// a holder that was killed.
@@ -55,11 +54,7 @@ package struct NodeSet: Sendable {
     /// How many nodes may fail.
     var tolerance: Int { (urls.count - 1) / 2 }
 
-    package var lockNodes: LockNodes {
-        let isDurable = { areDurable || durableNodes.contains($0) }
-        if urls.count == 1 { return .node(urls[0], isDurable: isDurable(1)) }
-        return .redlock(zip(urls, 1...).map { LockNodes.Node($0, isDurable: isDurable($1)) })
-    }
+    package var lockNodes: LockNodes { LockNodes(urls, durable: durableNodes) }
 
     /// The configuration that all clients of these nodes share.
     package func configuration(ttl: Duration = .seconds(10)) -> RedisLocks.Configuration {
@@ -68,13 +63,14 @@ package struct NodeSet: Sendable {
         configuration.keyPrefix = keyPrefix
         configuration.maximumTTL = maximumTTL
         configuration.restartGuard = restartGuard
-        configuration.failoverGuard = failoverGuard.setting
+        configuration.failoverGuard = failoverGuard
         configuration.clientName = "redislock"
         configuration.unsafeAllowPlaintextPasswords = allowsPlaintextPassword
         configuration.unsafeAllowEviction = allowsEviction
         configuration.nodeTimeout = nodeTimeout
         configuration.batchesRequests = batchesRequests
         configuration.credentials = passwordFile?.provider
+        configuration.sentinelCredentials = sentinelPasswordFile?.provider
         if let maximumClockSkew { configuration.maximumClockSkew = maximumClockSkew }
         if let driftFactor { configuration.driftFactor = driftFactor }
         if let connectTimeout { configuration.connectTimeout = connectTimeout }
@@ -87,23 +83,14 @@ package struct NodeSet: Sendable {
 
     /// The options that another `redislock` or `reservation-service` process needs in order to join the same fleet.
     package var arguments: [String] {
-        var arguments = ["--maximum-ttl", "\(maximumTTL.wholeMilliseconds)ms"]
-        // An empty prefix is passed too, or that process would take the one in its environment.
-        arguments += keyPrefix.isEmpty ? ["--key-prefix", ""] : ["--key-prefix=\(keyPrefix)"]
-        if allowsPlaintextPassword { arguments.append("--unsafe-plaintext-password") }
-        if areDurable { arguments.append("--durable") }
-        if allowsEviction { arguments.append("--unsafe-allow-eviction") }
-        arguments += durableNodes.sorted().flatMap { ["--durable-node", "\($0)"] }
+        var arguments: [String] = lockNodes.arguments(for: configuration())
         if let passwordFile { arguments += ["--password-file", passwordFile.path] }
-        if let maximumClockSkew { arguments += ["--maximum-clock-skew", "\(maximumClockSkew.wholeMilliseconds)ms"] }
-        if let driftFactor { arguments += ["--drift-factor", "\(driftFactor)"] }
+        if let sentinelPasswordFile { arguments += ["--sentinel-password-file", sentinelPasswordFile.path] }
         if let connectTimeout { arguments += ["--connect-timeout", "\(connectTimeout.wholeMilliseconds)ms"] }
         // The node timeout is not passed on, because it may not suit the other process's ttl.
-        switch restartGuard {
-        case .automatic: break
-        case .on: arguments.append("--restart-guard")
-        case .unsafeOff: arguments.append("--unsafe-no-restart-guard")
-        }
-        return arguments + failoverGuard.arguments
+        return arguments
     }
+
+    /// The line that tells an operator at which keys a command has looked.
+    var prefixLine: String { "key prefix: \(keyPrefix.isEmpty ? "none" : "\"\(keyPrefix)\"")" }
 }

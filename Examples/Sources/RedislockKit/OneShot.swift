@@ -1,5 +1,5 @@
 import Logging
-import RedisLocks
+@_spi(Redislock) import RedisLocks
 
 #if canImport(Darwin)
     import Darwin
@@ -21,11 +21,11 @@ package struct OneShot: Sendable {
 
     /// Prints the state of a key.
     package func status(of key: String, asJSON: Bool) async -> Answer {
-        await withLocks(configuration(takesLocks: false)) { locks in
+        await withLocks(configuration(for: .reading)) { locks in
             let status: LockStatus = try await locks.status(of: key)
-            let report = StatusReport(status)
+            let report = StatusReport(status, keyPrefix: nodes.keyPrefix)
             // Print the report even if it contains only the reasons why the state is unknown.
-            try answer(asJSON ? try report.json() : report.text)
+            try answer(asJSON ? try report.json() : "\(report.text)\n\n\(nodes.prefixLine)")
             guard report.exitStatus != .success else { return (.success, nil) }
             try await throwIfRefused(by: locks)
             if status.isRefused {
@@ -40,7 +40,7 @@ package struct OneShot: Sendable {
 
     /// Prints the leader. With `follow`, it also prints each change, until stdout is closed.
     package func leader(of key: String, follow: Bool, asJSON: Bool) async -> Answer {
-        await withLocks(configuration(takesLocks: false)) { locks in
+        await withLocks(configuration(for: .reading)) { locks in
             for try await leader in locks.leaders(of: key) {
                 let report = LeaderReport(key: key, leader: leader)
                 let hasReader = try answer(asJSON ? Printable.json(report, onOneLine: true) : report.text)
@@ -52,7 +52,7 @@ package struct OneShot: Sendable {
 
     /// Prints the locks that are held.
     package func list(prefix: String, limit: Int, asJSON: Bool) async -> Answer {
-        await withLocks(configuration(takesLocks: false)) { locks in
+        await withLocks(configuration(for: .reading)) { locks in
             let report = ListReport(try await locks.heldLocks(prefix: prefix, limit: limit))
             try answer(asJSON ? Printable.json(report, onOneLine: false) : report.text)
             // A majority of several nodes has all locks, but each shard of a Cluster has its own.
@@ -64,7 +64,7 @@ package struct OneShot: Sendable {
 
     /// Makes a periodic job's last run due again. Without `confirmed`, it only shows the last run.
     package func forgetLastRun(of key: String, confirmed: Bool) async -> Answer {
-        await withLocks(configuration(takesLocks: true)) { locks in
+        await withLocks(configuration(for: confirmed ? .locking : .writing)) { locks in
             guard confirmed else {
                 try await locks.connect()
                 let runs = StatusReport(try await locks.status(of: key)).runs
@@ -99,10 +99,10 @@ package struct OneShot: Sendable {
 
     /// Removes a lock. Without `confirmed`, it only shows the lock's status.
     package func breakLock(_ key: String, confirmed: Bool) async -> Answer {
-        await withLocks(configuration(takesLocks: true)) { locks in
+        await withLocks(configuration(for: .writing)) { locks in
             guard confirmed else {
                 try await locks.connect()
-                try answer(StatusReport(try await locks.status(of: key)).text)
+                try answer("\(StatusReport(try await locks.status(of: key)).text)\n\n\(nodes.prefixLine)")
                 return (
                     .usage,
                     "nothing was changed; add --yes to take the lock on \(key) away from its holder. The "
@@ -117,11 +117,11 @@ package struct OneShot: Sendable {
 
     /// Lets new nodes vote, and prints the result for each node.
     package func initialize(force: Bool) async -> Answer {
-        await withLocks(configuration(takesLocks: true)) { locks in
+        await withLocks(configuration(for: .writing)) { locks in
             // Connect first, because that error explains what to do about missing replicas.
             if nodes.countsReplicas { try await locks.connect() }
             let report = InitReport(nodes: try await locks.initializeNodes(force: force).map { .init($0) })
-            try answer(report.text)
+            try answer(report.nodes.map { "\($0.text) (\(nodes.prefixLine))" }.joined(separator: "\n"))
             return (report.exitStatus, report.sentence)
         }
     }
@@ -151,16 +151,21 @@ package struct OneShot: Sendable {
         }
     }
 
-    func configuration(takesLocks: Bool) -> RedisLocks.Configuration {
+    private enum Access { case reading, writing, locking }
+
+    private func configuration(for access: Access) -> RedisLocks.Configuration {
         var configuration = nodes.configuration()
         configuration.holderName = ThisProcess.holderName
-        configuration.takesLocks = takesLocks
+        configuration.takesLocks = access != .reading
+        configuration.recordsTerms = access == .locking
         return configuration
     }
 
     func withLocks(_ configuration: RedisLocks.Configuration, _ body: (RedisLocks) async throws -> Answer) async
         -> Answer
     {
+        var configuration: RedisLocks.Configuration = configuration
+        configuration.onLoginFailure = BackgroundLog.complain(ofLogin:)
         let locks: RedisLocks
         do {
             locks = try RedisLocks(nodes.lockNodes, configuration: configuration, logger: logger)

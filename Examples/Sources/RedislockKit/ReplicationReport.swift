@@ -6,13 +6,16 @@ struct ReplicationReport: Encodable, Sendable {
     let term: String
     let replicas: Int
     let neededConfirmations: Int
+    let isPausePending: Bool
 
     enum CodingKeys: String, CodingKey {
         case master, term, replicas
         case neededConfirmations = "needed_confirmations"
+        case isPausePending = "pause_pending"
     }
 
-    init(_ replication: LockStatus.Replication) {
+    init(_ replication: LockStatus.Replication, isPausePending: Bool) {
+        self.isPausePending = isPausePending
         master = replication.master
         term = replication.term
         replicas = replication.replicas
@@ -27,7 +30,12 @@ struct ReplicationReport: Encodable, Sendable {
             master, String(term.prefix(8)), "\(replicas)", "\(neededConfirmations)",
             pause.map { Duration.milliseconds($0).forPeople } ?? "-",
         ]
-        let table = Table(header: ["MASTER", "TERM", "REPLICAS", "MUST CONFIRM", "PAUSE"], rows: [row]).text
+        var table = Table(header: ["MASTER", "TERM", "REPLICAS", "MUST CONFIRM", "PAUSE"], rows: [row]).text
+        if isPausePending {
+            table +=
+                "\n\nThe pause has not begun. The first client that takes locks decides how long it lasts, so the state and "
+                + "the pause above assume that it has this command's --maximum-ttl."
+        }
         guard replicas == 1, neededConfirmations == 1 else { return table }
         return table
             + "\n\nWith one replica, nothing is granted or renewed while either server is down, so add a second replica."
@@ -40,10 +48,12 @@ struct ReplicationReport: Encodable, Sendable {
                 "\(master) has \(replicas) of \(neededConfirmations) needed replicas; start the replicas, or "
                 + "set --replicas 0 if this master never has any (it then pauses after each restart)"
         }
-        return pause.map {
-            "\(master) is new, was promoted or has restarted, so it grants no locks for another "
-                + "\(Duration.milliseconds($0).forPeople); wait, or run `redislock init` with the same settings if "
-                + "these servers have never granted a lock"
-        }
+        guard let pause else { return nil }
+        let state: String =
+            isPausePending
+            ? "and its pause has not begun; start a client that takes locks, and wait"
+            : "so it grants no locks for another \(Duration.milliseconds(pause).forPeople); wait"
+        return "\(master) is new, was promoted or has restarted, \(state), or run `redislock init` with this command's "
+            + "servers and settings if these servers have never granted a lock"
     }
 }

@@ -43,6 +43,7 @@ package struct StatusReport: Encodable, Sendable {
     }
 
     package var key: String
+    let keyPrefix: String
     /// `held`, `free` or `unknown`: what a majority of nodes says.
     package var state: String
     package var nodes: [Node]
@@ -56,6 +57,7 @@ package struct StatusReport: Encodable, Sendable {
 
     enum CodingKeys: String, CodingKey {
         case key, state, nodes, holders, queue
+        case keyPrefix = "key_prefix"
         case holderNames = "holder_names"
         case lastRun = "last_run"
         case lastAttempt = "last_attempt"
@@ -64,6 +66,7 @@ package struct StatusReport: Encodable, Sendable {
     package func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(key, forKey: .key)
+        try container.encode(keyPrefix, forKey: .keyPrefix)
         try container.encode(state, forKey: .state)
         try container.encode(nodes, forKey: .nodes)
         try container.encode(holders, forKey: .holders)
@@ -73,7 +76,8 @@ package struct StatusReport: Encodable, Sendable {
         try container.encode(lastAttempt, forKey: .lastAttempt)
     }
 
-    package init(_ status: LockStatus) {
+    package init(_ status: LockStatus, keyPrefix: String = "") {
+        self.keyPrefix = keyPrefix
         key = status.name
         state = Self.verdict(status)
         holderNames = status.holderNames
@@ -84,7 +88,7 @@ package struct StatusReport: Encodable, Sendable {
         nodes = status.nodes.map { node in
             var entry = Node(node: node.node, state: "free", fence: node.fence)
             entry.quarantineMilliseconds = node.quarantine?.wholeMilliseconds
-            entry.replication = node.replication.map(ReplicationReport.init)
+            entry.replication = node.replication.map { ReplicationReport($0, isPausePending: node.isPausePending) }
             switch node.state {
             case .free: break
             case .held(let remaining):

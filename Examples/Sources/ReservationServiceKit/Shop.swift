@@ -79,6 +79,9 @@ package final class Shop: Sendable {
         configuration.keyPrefix = settings.nodes.keyPrefix
         configuration.prefix = settings.queuePrefix
         configuration.unsafeAllowPlaintextPasswords = settings.nodes.allowsPlaintextPassword
+        if settings.nodes.urls.contains(url) {
+            configuration.sentinelCredentials = settings.nodes.sentinelPasswordFile?.provider
+        }
         // A separate queue server gets the lock nodes' password only if its URL names a user without a password.
         if settings.nodes.urls.contains(url) || url.contains(#/://[^/@:]+@/#) {
             configuration.credentials = settings.nodes.passwordFile?.provider

@@ -61,18 +61,15 @@ struct AcquireCommand: Operation {
     @OptionGroup var fleet: FleetOptions
     @OptionGroup var log: VerboseFlag
 
-    func validate() throws {
-        guard (.milliseconds(100)...fleet.maximumTTL).contains(ttl ?? fleet.maximumTTL) else {
-            throw ValidationError(
-                "--ttl must be between 100ms and --maximum-ttl, which is \(fleet.maximumTTL.forPeople). On a single server "
-                    + "without the restart guard or the failover guard, raise --maximum-ttl. Elsewhere all clients must agree on it, and it lengthens every "
-                    + "pause, so use redislock run around the job, or a separate server")
-        }
-    }
-
     func prepare() throws -> Job {
         let handle = resume ? try DetachedLock.handleFromEnvironment() : nil
         let set = try nodes.nodeSet(fleet)
+        guard (.milliseconds(100)...set.maximumTTL).contains(ttl ?? set.maximumTTL) else {
+            throw ValidationError(
+                "--ttl must be between 100ms and --maximum-ttl, which is \(set.maximumTTL.forPeople). On a single server "
+                    + "without the restart guard or the failover guard, raise --maximum-ttl. Elsewhere all clients must agree on it, and it lengthens every "
+                    + "pause, so use redislock run around the job, or a separate server")
+        }
         let detached = DetachedLock(lock.key, on: set, logger: log.logger(for: set))
         return Job.cancelledBySignal { [ttl, wait = wait.limit, holder] in
             await detached.acquire(resuming: handle, ttl: ttl, wait: wait, holderName: holder)

@@ -7,8 +7,9 @@ struct InitCommand: Operation {
         abstract: "Initializes new Redis servers, so that they grant locks without an initial delay.",
         discussion: """
             Run this command once, when you set up servers for Redlock or for the failover
-            guard. Pass the same options that your other clients use. It does not ask for
-            confirmation, and it prints one line on stdout for each node. For example:
+            guard, and before you start your clients. Give it the options or variables that
+            they use. It does not ask for confirmation, and it prints one line on stdout
+            for each node. For example:
               redislock init --node redis://a --node redis://b --node redis://c
 
             Under Redlock, a new node looks like one that has lost its data, including
@@ -24,7 +25,8 @@ struct InitCommand: Operation {
             node without tokens has lost its data. In that case, wait until the node votes
             again by itself. --force initializes the nodes anyway, so use it only if you
             know that nobody holds a lock. In a Cluster, or without a key prefix, the
-            Redis user needs the SCAN permission to look for tokens.
+            Redis user needs the SCAN permission to look for tokens. In those cases, the
+            command also changes nothing if clients are already waiting in a queue.
 
             The command sees only the tokens of its own --key-prefix. Do not run it while
             clients without that prefix hold the same keys under their full names.
@@ -35,7 +37,8 @@ struct InitCommand: Operation {
               69  A node is unreachable, or a master has too few replicas. Try again when
                   they are online.
               70  redislock had an internal error, or could not write its output.
-              78  A node stores fencing tokens, or rejected the credentials or a command.
+              78  A node stores fencing tokens or waiters, or rejected the credentials or a
+                  command.
               Without --force, if one node is unreachable or causes status 78, the other
               nodes are not changed either.
             """

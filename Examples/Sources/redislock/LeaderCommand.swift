@@ -37,7 +37,7 @@ struct LeaderCommand: Operation {
         name: .shortAndLong,
         help: """
             Keep running, and print a line whenever the leader changes. A very short term may be missed, and \
-            nothing is printed during a Redis outage.
+            during a Redis outage only a failing login is reported, on stderr.
             """)
     var follow = false
 

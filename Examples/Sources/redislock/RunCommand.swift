@@ -135,8 +135,8 @@ struct RunCommand: Operation {
     /// of only half its ttl. So the default is longer under the failover guard.
     private func defaultTTL(on nodes: NodeSet) -> Duration {
         guard nodes.hasFailoverGuard else { return Self.usualTTL }
-        let room = fleet.maximumTTL - min(grace, fleet.maximumTTL / 2)
-        return max(Self.usualTTL, min(.seconds(30), room, maximumHold ?? fleet.maximumTTL))
+        let room = nodes.maximumTTL - min(grace, nodes.maximumTTL / 2)
+        return max(Self.usualTTL, min(.seconds(30), room, maximumHold ?? nodes.maximumTTL))
     }
 
     @Option(
@@ -230,11 +230,6 @@ struct RunCommand: Operation {
     var command: [String] = []
 
     func validate() throws {
-        let ttl = ttl ?? Self.usualTTL
-        guard ttl >= .milliseconds(100), ttl <= fleet.maximumTTL else {
-            throw ValidationError(
-                "--ttl must be between 100ms and --maximum-ttl, which is \(fleet.maximumTTL.forPeople)")
-        }
         guard patience ?? .zero <= .seconds(365 * 86_400) else {
             throw ValidationError("--wait must be at most a year (8760h)")
         }
@@ -260,7 +255,8 @@ struct RunCommand: Operation {
         guard shellLine != nil || !command.isEmpty else {
             throw ValidationError("no command given; add -- and the command after the options, as in -- ./deploy.sh")
         }
-        if let maximumHold, !(ttl...Duration.seconds(366 * 86_400)).contains(maximumHold) {
+        let ttl = ttl ?? Self.usualTTL
+        if let maximumHold, maximumHold < ttl || maximumHold > .seconds(366 * 86_400) {
             throw ValidationError(
                 "--maximum-hold must be at least --ttl, which is \(ttl.forPeople), and at most a year")
         }
@@ -277,7 +273,10 @@ struct RunCommand: Operation {
             throw ValidationError("no command given; add -- and the command after the options, as in -- ./deploy.sh")
         }
         let set = try nodes.nodeSet(fleet)
-        let ttl: Duration = ttl ?? defaultTTL(on: set)
+        let ttl: Duration = ttl ?? min(defaultTTL(on: set), set.maximumTTL)
+        guard ttl >= .milliseconds(100), ttl <= set.maximumTTL else {
+            throw ValidationError("--ttl must be between 100ms and --maximum-ttl, which is \(set.maximumTTL.forPeople)")
+        }
         let wait: Duration = triesOnce ? .zero : patience ?? set.defaultWait(mode.defaultWait, outlasting: ttl + grace)
         var request = RunSession.Request(
             nodes: set, key: lock.key, mode: try mode.resolve(on: set, wait: wait), ttl: ttl, wait: wait,

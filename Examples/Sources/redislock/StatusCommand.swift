@@ -11,7 +11,8 @@ struct StatusCommand: Operation {
               redislock status --key deploy
 
             The first line gives the lock's state according to a majority of the nodes. A
-            table with one row for each node follows.
+            table with one row for each node follows, and the last line names the
+            key prefix.
 
             FENCE is the last fencing token that the node has recorded for this lock, or
             for another lock that shares its sequence of tokens. It may therefore be
@@ -41,6 +42,7 @@ struct StatusCommand: Operation {
 
             With --json, the output is one object:
               { "key": "nightly", "state": "held" | "free" | "unknown",
+                "key_prefix": "shop:",
                 "holder_names": [ "web-3/4711" ],
                 "last_run": { "occurrence": 1795446000000, "forgotten": false } | null,
                 "last_attempt": { "occurrence": 1795446000000, "period_ms": 86400000 | null,
@@ -57,7 +59,7 @@ struct StatusCommand: Operation {
                              "fence": 1795476033000001 | null,
                              "quarantine_ms": 58210 | null,
                              "replication": { "master": "host:6379", "term": "9f3c...",
-                                              "replicas": 2,
+                                              "replicas": 2, "pause_pending": false,
                                               "needed_confirmations": 1 } | null,
                              "problem": "why it could not be asked" | null } ] }
             quarantine_ms is the time until the node votes, or null if it already votes.

@@ -118,12 +118,12 @@ struct NodeOption: ParsableArguments {
         help: "Send each request for a lock to Redis on its own. You must pass this behind a proxy that shards.")
     var sendsNoBatches: Bool = false
 
-    func nodeSet() throws(Failure) -> NodeSet {
+    func nodeSet(hasQueueNode: Bool = false) throws(Failure) -> NodeSet {
         var set = NodeSet(NodeList.given(options: nodes, environment: Console.environment(NodeList.variable)))
         set.allowsPlaintextPassword = allowsPlaintextPassword
         set.maximumTokenLead = maximumTokenLead
         set.batchesRequests = !sendsNoBatches
-        try fleet.apply(to: &set)
+        try fleet.apply(to: &set, isPrivate: set.urls.isEmpty && !hasQueueNode)
         client.apply(to: &set)
         return set
     }
@@ -268,7 +268,7 @@ struct ServeOptions: ParsableArguments {
     }
 
     func settings() throws(Failure) -> ServiceSettings {
-        var settings = try ServiceSettings(store: store.value, nodes: nodes.nodeSet())
+        var settings = try ServiceSettings(store: store.value, nodes: nodes.nodeSet(hasQueueNode: queueNode != nil))
         settings.schema = store.schema
         settings.poolSize = poolSize
         settings.strategy = strategy

@@ -14,7 +14,9 @@ struct DemoTests {
         "demo --private starts nodes, shows that the lock survives the loss of a minority, and leaves no files behind")
     func privateNodes() async throws {
         try await withTemporaryDirectory { folder in
-            let result = try await Tool.run("demo", "--private", "3", "--seconds", "3", environment: ["TMPDIR": folder])
+            // These settings of other servers would make the demo fail.
+            let variables = ["TMPDIR": folder, "REDISLOCK_DURABLE": "true", "REDISLOCK_KEY_PREFIX": "*"]
+            let result = try await Tool.run("demo", "--private", "3", "--seconds", "3", environment: variables)
             #expect(result.status == 0, "\(result.errors)\(result.output)")
             for word in [
                 "KILLS node 3", "renews its lease at 2 of 3 nodes", "the lock is still available", "KILLS node 2",

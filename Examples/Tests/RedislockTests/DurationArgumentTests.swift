@@ -1,3 +1,4 @@
+@_spi(Redislock) import RedisLocks
 import RedislockKit
 import Testing
 

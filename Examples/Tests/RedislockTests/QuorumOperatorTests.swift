@@ -145,13 +145,13 @@ struct QuorumOperatorTests {
             #expect(result.status == 0)
             #expect(result.errors == "")
             let lines = result.output.split(separator: "\n")
-            try #require(lines.count == 7)
+            try #require(lines.count == 8 && lines.last == "key prefix: none")
             #expect(lines[0] == "job: held (3 of 5 nodes hold it, 3 can vote)")
             #expect(lines[1].split(separator: " ") == ["NODE", "STATE", "EXPIRES", "IN", "FENCE", "VOTES", "PROBLEM"])
             for column in ["STATE", "EXPIRES", "FENCE", "VOTES"] {
                 let start = try #require(lines[1].firstRange(of: column)).lowerBound
                 let position = lines[1].distance(from: lines[1].startIndex, to: start)
-                for line in lines[2...] {
+                for line in lines[2..<7] {
                     let cell = line.utf8.dropFirst(position - 1).prefix(2).map { $0 == UInt8(ascii: " ") }
                     #expect(cell == [true, false], "\(column) in \(line)")
                 }

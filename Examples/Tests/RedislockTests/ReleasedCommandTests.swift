@@ -1,3 +1,4 @@
+@_spi(Redislock) import RedisLocks
 import RedislockKit
 import Subprocess
 import TestSupport
@@ -24,9 +25,10 @@ struct ReleasedCommandTests {
     @Test("redislock still reads and sets all released environment variables")
     func variables() async throws {
         try await RedisTestServer.with { server in
-            let result = try await Tool.run(
-                "run", "--key", "job", "--", "env",
-                environment: ["REDISLOCK_NODES": server.url, "REDISLOCK_KEY_PREFIX": "shop:"])
+            var environment = Dictionary(uniqueKeysWithValues: FleetSettings.Key.allCases.map { ($0.variable, "") })
+            environment["REDISLOCK_NODES"] = server.url
+            environment["REDISLOCK_KEY_PREFIX"] = "shop:"
+            let result = try await Tool.run("run", "--key", "job", "--", "env", environment: environment)
             #expect(try server.command("RANDOMKEY").hasPrefix("shop:"))
             let found = result.output.split(separator: "\n").filter { $0.hasPrefix("REDISLOCK_") }.map { line in
                 "variable \(line.prefix { $0 != "=" })"

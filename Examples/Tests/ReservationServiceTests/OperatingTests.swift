@@ -223,7 +223,7 @@ struct OperatingTests {
         options.isPersistent = true
         try await RedisTestServer.with(options) { redis in
             try await TestService.with(nodes: [redis.url]) { settings in
-                settings.nodes.areDurable = areDurable
+                settings.nodes.durableNodes = areDurable ? Set(1...settings.nodes.urls.count) : []
             } _: { service in
                 let description = try await failingDrill(service.shop)
                 #expect(description.contains("--durable") == areDurable, "\(description)")

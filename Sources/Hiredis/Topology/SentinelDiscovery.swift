@@ -19,6 +19,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
 
     /// Called when another server has become the master.
     package var onSwitch: ((RedisError) -> Void)?
+    /// Set while no Sentinel answers, so that the client stays on the master that it knows.
+    package private(set) var caveat: String?
 
     /// How long to wait for the other Sentinels after the first has answered. Later answers still count.
     private static let grace: Duration = .milliseconds(50)
@@ -41,7 +43,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     package init?(_ url: RedisURL, configuration: RedisConfiguration, reactor: Reactor) {
         guard case .sentinel(let service) = url.topology else { return nil }
         var configuration = configuration
-        configuration.credentials = nil
+        configuration.credentials = configuration.sentinelCredentials
         configuration.endpoints = nil
         configuration.provesLogin = false
         self.url = url.ofSentinels
@@ -119,6 +121,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         self.poll = nil
         let completions = waiting
         waiting = []
+        let isGuess: Bool = master != nil && poll.answers.isEmpty
+        caveat = isGuess ? "It may no longer be the master. \(failure(of: poll))" : nil
         // Without Sentinels the last master is the best guess: the handshake checks its role.
         let result = master.map { Result.success($0.endpoint) } ?? .failure(failure(of: poll))
         for completion in completions { completion(result) }
@@ -133,7 +137,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
 
     /// The failure is permanent only if all Sentinels refuse, because an unreachable one may know the service.
     private func failure(of poll: Poll) -> RedisError {
-        let reason = poll.failures.first(where: \.isPermanent) ?? poll.failures.first
+        let reason = poll.failures.first { $0.isPermanent || $0.concernsLogin } ?? poll.failures.first
         let isPermanent = poll.failures.allSatisfy(\.isPermanent)
         return RedisError(
             isPermanent ? .refused : .connectFailed,
@@ -147,7 +151,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         return RedisError(
             .authenticationFailed,
             "\(trouble) The password before the @ of the URL is only the master's. For the Sentinels, add "
-                + "?sentinel_password=PASSWORD, and &sentinel_username=USER if they have users.")
+                + "?sentinel_password=PASSWORD, and &sentinel_username=USER if they have users, or set `sentinelCredentials`."
+        )
     }
 
     private func read(_ replies: [RedisValue], from sentinel: String) -> Result<Master, RedisError> {

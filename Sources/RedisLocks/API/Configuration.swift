@@ -309,8 +309,14 @@ extension RedisLocks {
         ///
         /// The default is `true`. Set it to `false` for a client that only reads statuses, lists of locks and leaders,
         /// such as a dashboard. Its Redis user then needs no permission to write, and a request for a lock throws
-        /// ``LockError/Code/misconfigured``.
+        /// ``LockError/Code/misconfigured``. Such a client never decides how long a new master pauses.
         public var takesLocks: Bool = true
+
+        /// Whether this client may decide how long a new master pauses. Commands that write, but take no lock, must not.
+        @_spi(Redislock) public var recordsTerms: Bool = true
+
+        /// A closure that receives the reason when a login fails that has worked before, and again once a minute.
+        @_spi(Redislock) public var onLoginFailure: (@Sendable (String) -> Void)?
 
         /// How many names one lock may cover.
         ///
@@ -353,6 +359,12 @@ extension RedisLocks {
         /// logged in, it does the same if the server refuses the credentials. Messages show only the type of the error
         /// that the closure threw.
         public var credentials: Credentials.Provider?
+
+        /// A closure that supplies the credentials for each new connection to a Sentinel.
+        ///
+        /// The default is `nil`, which uses the URL's `sentinel_password`. The closure works like ``credentials``, whose
+        /// result the client never sends to a Sentinel.
+        public var sentinelCredentials: Credentials.Provider?
 
         /// Whether the client may send a password to another machine without encryption.
         ///

@@ -40,6 +40,10 @@ public struct LockStatus: Sendable, Hashable {
         /// a new master's pause. It is `nil` if the node votes, if both guards are off, or if the node could not be
         /// read.
         public let quarantine: Duration?
+        /// Whether the pause of a new master has not begun, because no client that takes locks has connected to it.
+        ///
+        /// ``quarantine`` is then only an estimate from this client's settings.
+        public internal(set) var isPausePending: Bool = false
         /// The master, its term and its replicas, or `nil` if the failover guard is off or the node could not be read.
         public let replication: Replication?
         /// The lock's queue at this node, or `nil` if the lock is free, has no queue, or its queue could not be read.

@@ -15,7 +15,7 @@ public struct NodeInitialization: Sendable, Hashable {
         /// The node was left unchanged, because it or another of the nodes already stores fencing tokens.
         ///
         /// The nodes have therefore been used before, and this one may have lost locks that are still held. `key` is
-        /// the Redis key in which the tokens were found.
+        /// the Redis key in which the tokens were found, or the waiters if ``NodeInitialization/hasWaiters`` is `true`.
         case refused(key: String)
         /// The node was left unchanged, because the client could not check whether another node has been used before.
         case skipped
@@ -31,6 +31,12 @@ public struct NodeInitialization: Sendable, Hashable {
     public let node: String
     /// Whether this node was initialized, and if not, why.
     public let outcome: Outcome
+    /// Whether the node was refused because clients are waiting for a lock, although no fencing tokens were found.
+    ///
+    /// After a loss of data, a waiter may be the only sign that somebody still holds that lock.
+    public internal(set) var hasWaiters: Bool = false
+    /// How much longer the node grants no locks to those waiters, if that is known.
+    public internal(set) var remainingPause: Duration?
 
     package init(node: String, outcome: Outcome) {
         self.node = node

@@ -57,6 +57,7 @@ public final class RedisLocks: Service, Sendable {
         let reactor = try Self.makeReactor()
         var runtime = LockRuntime(reactor: reactor, timers: reactor) { factory.makeNodes(on: reactor) }
         runtime.hasFailoverGuard = factory.rules != nil
+        runtime.initAdvice = factory.initAdvice
         runtime.measuresLatency = LockMetrics.areCollected
         runtime.tellsOfSuccess = LockMetrics.areCollected || logger.logLevel <= .debug
         maximumNamesPerLock = configuration.maximumNamesPerLock

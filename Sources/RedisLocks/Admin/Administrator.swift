@@ -79,9 +79,9 @@ struct Administrator {
     func initializeNodes(force: Bool) async throws(LockError) -> [NodeInitialization] {
         if !force {
             let found = try await poll.askReachable(.findTokens, within: Self.initializationTimeout)
-            if let objection = Self.objection(to: found.responses) {
-                return zip(found.labels, found.responses).map(objection)
-            }
+            // The decision covers all nodes together. If any node has tokens, a node without tokens has lost its data.
+            // And a node that cannot be asked may be the one that has tokens.
+            if found.responses.contains(where: { $0 != .reply(.pong) }) { return try await refusals(after: found) }
         }
         let answers = try await poll.askReachable(.initialize(isForced: force), within: Self.initializationTimeout)
         return zip(answers.labels, answers.responses).map {
@@ -141,21 +141,22 @@ struct Administrator {
             names: [], owner: OwnerID(using: &generator), ttl: 1, top: top, guardTime: guardTime?.milliseconds ?? 0)
     }
 
-    /// Why nothing may be initialized, given what the nodes know; `nil` when all of them are new.
-    ///
-    /// The decision covers all nodes together. If any node has tokens, a node without tokens has lost its data. And a
-    /// node that cannot be asked may be the one that has tokens.
-    private static func objection(to found: [NodeResponse]) -> ((String, NodeResponse) -> NodeInitialization)? {
-        let key = found.lazy.compactMap { response -> String? in
-            if case .reply(.holdsTokens(let key)) = response { key } else { nil }
-        }.first
-        guard key != nil || found.contains(where: { $0.failure != nil }) else { return nil }
-        return { label, response in
-            if response.failure != nil {
-                return NodeInitialization(node: label, outcome: NodeInitialization.Outcome(response))
-            }
-            return NodeInitialization(node: label, outcome: key.map { .refused(key: $0) } ?? .skipped)
+    private func refusals(after found: NodePoll.Answers) async throws(LockError) -> [NodeInitialization] {
+        let evidence: NodeResponse? = NodeResponse.evidenceOfUse(among: found.responses)
+        var results: [NodeInitialization] = zip(found.labels, found.responses).map { label, response in
+            let cause: NodeResponse? = response.failure == nil ? evidence : response
+            return NodeInitialization(node: label, outcome: cause.map(NodeInitialization.Outcome.init) ?? .skipped)
         }
+        guard case .reply(.holdsWaiters(let key)) = evidence else { return results }
+        let answering: [Int] = quorum.nodes.filter { found.responses[$0].failure == nil }
+        let request: NodeRequest = .inspect(LockName(key: Array(key.utf8)), tokens: nil)
+        let inspections: [NodeResponse] = try await poll.ask(request, of: answering, within: connectTimeout).responses
+        for (node, response) in zip(answering, inspections) {
+            results[node].hasWaiters = true
+            results[node].remainingPause =
+                LockStatus.Node(label: "", response: response, guardTime: guardTime).quarantine
+        }
+        return results
     }
 
     /// The timeout is long, because all keys of a server may have to be scanned.
@@ -184,7 +185,7 @@ extension NodeInitialization.Outcome {
     fileprivate init(_ response: NodeResponse) {
         switch response {
         case .reply(.initialized): self = .initialized
-        case .reply(.holdsTokens(let key)): self = .refused(key: key)
+        case .reply(.holdsTokens(let key)), .reply(.holdsWaiters(let key)): self = .refused(key: key)
         case .reply: self = .failed("sent an unexpected reply")
         case .failure(let failure):
             switch failure.outcome {
@@ -205,6 +206,7 @@ extension LockStatus.Node {
                 state: inspection.isHeld ? .held(remaining: inspection.remaining.map { .milliseconds($0) }) : .free,
                 fence: inspection.fence, quarantine: pauses.compactMap(\.self).filter { $0 > .zero }.max(),
                 replication: inspection.guardStatus?.replication)
+            isPausePending = inspection.guardStatus?.isPausePending == true
         case .reply:
             self.init(node: label, state: .unknown("sent an unexpected reply"), fence: nil)
         case .failure(let failure):

@@ -35,7 +35,7 @@ struct RedisNodeAdmin {
         for (index, result) in results.enumerated() {
             // XINFO fails if there is no sequence yet. XINFO and HMGET may also be denied, because locks on a single
             // node need neither.
-            let serverError = tokens == .sequence ? (try? result.get())?.serverError : nil
+            let serverError = tokens == .sequence || facts.isCluster ? (try? result.get())?.serverError : nil
             if index == 1, let serverError, serverError.message.contains("no such key") || serverError.deniesCommand {
                 values.append(.null)
                 continue
@@ -62,6 +62,8 @@ struct RedisNodeAdmin {
         case .lanes(let isGuarded):
             RedisCommand(
                 "ZSCORE", keyspace.lanesKey, Keyspace.laneMember(of: name, runID: facts.runID, isGuarded: isGuarded))
+        // Any cheap command will do, but in a Cluster it must not be redirected.
+        case nil where facts.isCluster: RedisCommand("PING")
         case nil: RedisCommand("HMGET", keyspace.bootKey, "fence")
         }
     }
@@ -211,17 +213,24 @@ struct RedisNodeAdmin {
     }
 
     /// Fails when the server restarts during the search: all pages must come from the same server process.
-    private func scanForTokens(from cursor: String, of runID: String, onNone: @escaping () -> Void) {
+    private func scanForTokens(
+        from cursor: String, of runID: String, waitersKey: String? = nil, onNone: @escaping () -> Void
+    ) {
         scanPage(at: cursor, matching: keyspace.fencePattern) { next, found in
-            if let key = found.compactMap(\.string).first(where: { !keyspace.isGuardRecord($0) }) {
+            let keys: [String] = found.compactMap(\.string).filter { !keyspace.isGuardRecord($0) }
+            if let key = keys.first(where: { !keyspace.isOfWaiters($0) }) {
                 return completion(.reply(.holdsTokens(key)))
             }
             guard runID == facts.runID else {
                 return completion(
                     .failure(NodeFailure(.notApplied, .unreachable("restarted during the request; try again"))))
             }
-            guard next == "0" else { return scanForTokens(from: next, of: runID, onNone: onNone) }
-            onNone()
+            let waitersKey: String? = waitersKey ?? keys.first
+            guard next == "0" else {
+                return scanForTokens(from: next, of: runID, waitersKey: waitersKey, onNone: onNone)
+            }
+            guard let waitersKey else { return onNone() }
+            completion(.reply(.holdsWaiters(waitersKey)))
         }
     }
 

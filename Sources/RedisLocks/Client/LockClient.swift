@@ -25,7 +25,7 @@ final class LockClient: Sendable {
         quorum = Quorum(of: nodes)
         defaultTimes = try configuration.terms(names: [], ttl: nil, nodes: nodes).times
         waitsOutPauses = configuration.waitsOutPauses && (runtime.hasFailoverGuard || defaultTimes.guardTime != nil)
-        let observer = LockObserver(logger: logger)
+        let observer = LockObserver(logger: logger, onLoginFailure: configuration.onLoginFailure)
         self.observer = observer
         engine = LockEngine(runtime: runtime, configuration: configuration) { observer.post($0) }
     }

@@ -24,6 +24,7 @@ package struct LockRuntime: Sendable {
     package var hasRivals = true
     /// Whether the nodes are under the failover guard.
     package var hasFailoverGuard = false
+    var initAdvice: InitAdvice = InitAdvice()
     /// Whether a grant includes each node's outcome and latency, for metrics and tests.
     package var measuresLatency = true
     /// Whether successful renewals and pipelined releases are reported. There may be thousands a second, and each

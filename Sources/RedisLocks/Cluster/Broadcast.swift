@@ -94,6 +94,6 @@ final class Broadcast {
     private func decisive(among all: [NodeResponse]) -> NodeResponse? {
         if let refusal = all.first(where: { $0.failure?.effect == .permanent }) { return refusal }
         guard needsAll else { return all.first { $0.failure == nil } }
-        return all.first { $0 != .reply(.pong) && $0 != .reply(.initialized) }
+        return NodeResponse.evidenceOfUse(among: all) ?? all.first { $0 != .reply(.pong) && $0 != .reply(.initialized) }
     }
 }

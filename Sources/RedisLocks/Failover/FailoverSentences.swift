@@ -39,7 +39,7 @@ extension GuardStatus {
 
     private func pausing(_ remaining: Duration) -> String {
         "\(master) is new, promoted or restarted, and may lack locks that are held, so it grants none for another "
-            + "\(remaining.inSeconds); wait (a lower `maximumTTL` shortens such pauses), or run `redislock init` with the "
-            + "same settings if these servers have never granted a lock."
+            + "\(remaining.inSeconds); wait (a lower `maximumTTL` shortens such pauses), or run \(initAdvice) "
+            + "if these servers have never granted a lock."
     }
 }

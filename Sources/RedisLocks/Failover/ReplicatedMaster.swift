@@ -116,6 +116,9 @@ package struct GuardStatus: Sendable, Equatable {
     let fullPause: Duration
     /// The explanation if the master has too many replicas to grant locks; otherwise `nil`.
     var surplus: String?
+    /// Whether the term has no record, and this client leaves that to others.
+    var isPausePending: Bool = false
+    var initAdvice: InitAdvice = InitAdvice()
 
     var lacksReplicas: Bool { replication.replicas < replication.neededConfirmations }
 }

@@ -22,6 +22,7 @@ struct TermInquiry {
                 return completion(.success(Term(id: reading.term, pauseEnd: end)), reading)
             }
             if let shortage = rules.shortage(at: reading) { return fail(shortage, reading) }
+            guard rules.needsTerm else { return decidePause(reading, connection: master.connectionNumber) }
             confirmProbe(reading, connection: master.connectionNumber)
         }
     }
@@ -31,13 +32,17 @@ struct TermInquiry {
         let deadline = deadline
         confirmer.confirm(by: deadline, { master.writeProbe(deadline: deadline, completion: $0) }) { response in
             if let failure = response.failure { return fail(failure, reading) }
-            readReplicas(of: reading) { replicas in
-                read(after: reading) { later in
-                    guard later.term == reading.term, master.connectionNumber == connection else {
-                        return fail(Self.interrupted, later)
-                    }
-                    record(Term(id: later.term, pauseEnd: rules.pauseEnd(of: later, replicas: replicas)), later)
+            decidePause(reading, connection: connection)
+        }
+    }
+
+    private func decidePause(_ reading: MasterReading, connection: UInt64) {
+        readReplicas(of: reading) { replicas in
+            read(after: reading) { later in
+                guard later.term == reading.term, master.connectionNumber == connection else {
+                    return fail(Self.interrupted, later)
                 }
+                record(Term(id: later.term, pauseEnd: rules.pauseEnd(of: later, replicas: replicas)), later)
             }
         }
     }
@@ -60,6 +65,7 @@ struct TermInquiry {
     }
 
     private func record(_ term: Term, _ reading: MasterReading) {
+        guard rules.recordsTerms else { return completion(.success(term), reading) }
         master.record(term, deadline: deadline) { result in
             switch result {
             case .success(let kept?): completion(.success(kept), reading)

@@ -11,8 +11,11 @@ package struct TermRules: Sendable, Equatable {
     package let clockSkew: Duration
     /// Whether the replica addresses that a master reports are reachable. Behind a managed endpoint they are not.
     package let asksReplicas: Bool
-    /// Whether the client takes locks. Otherwise it can do without recording a term.
+    /// Whether the client takes locks. Otherwise it only estimates the pause of a term without a record.
     let needsTerm: Bool
+    /// A record decides the pause for the whole fleet, and an operator's command may lack the fleet's `maximumTTL`.
+    let recordsTerms: Bool
+    var initAdvice: InitAdvice = InitAdvice()
 
     /// Servers report ages as differences of whole clock seconds, so an age may be up to a second too high.
     private static let rounding: Duration = .seconds(1)
@@ -39,6 +42,7 @@ package struct TermRules: Sendable, Equatable {
         clockSkew = configuration.maximumClockSkew
         asksReplicas = isDiscovered
         needsTerm = configuration.takesLocks
+        recordsTerms = configuration.takesLocks && configuration.recordsTerms
     }
 
     /// Whether replicas could show that the pause is needless.

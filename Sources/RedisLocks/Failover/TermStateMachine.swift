@@ -111,6 +111,8 @@ struct TermStateMachine {
         let pause = term.map { Duration.milliseconds(max($0.pauseEnd - reading.now, 0)) } ?? rules.pause
         var next = GuardStatus(replication: replication, pause: pause, fullPause: rules.pause)
         next.surplus = rules.surplus(at: reading)?.outcome.phrase
+        next.isPausePending = reading.pauseEnd == nil && !rules.recordsTerms
+        next.initAdvice = rules.initAdvice
         pauseEnd = next.surplus == nil ? lastInquiry + pause : nil
         guard next != status else { return [] }
         status = next

@@ -114,6 +114,8 @@ package enum NodeEvent: Sendable, Equatable {
     case connected
     case disconnected(String)
     case refused(String)
+    /// A login has failed that has worked before.
+    case loginFailed(String)
     /// The node is usable, with the limitation that the text describes.
     case caveat(String)
     /// The node sends no change notifications, so waiters poll.

@@ -5,7 +5,8 @@ import Reactor
 struct NodeFactory: Sendable {
     let identities: [NodeIdentity]
     /// `nil` without the failover guard.
-    let rules: TermRules?
+    private(set) var rules: TermRules?
+    let initAdvice: InitAdvice
     var connection = RedisConfiguration()
     private let configuration: RedisLocks.Configuration
     private let keyspace: Keyspace
@@ -16,6 +17,7 @@ struct NodeFactory: Sendable {
         connection.connectTimeout = configuration.connectTimeout
         connection.clientName = configuration.clientName
         connection.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
+        connection.sentinelCredentials = configuration.sentinelCredentials.map(RedisLocks.Credentials.forConnections)
         connection.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
         // Allow a command for each waiter and each lease, plus a margin, so that users reach `maximumWaiters` first.
         connection.maximumPending = configuration.maximumWaiters * 2 + 65_536
@@ -27,7 +29,9 @@ struct NodeFactory: Sendable {
         } catch {
             throw LockError(.misconfigured, error.message)
         }
+        initAdvice = InitAdvice(nodes, at: identities.map(\.url), configuration)
         rules = TermRules(configuration, isDiscovered: identities.contains { $0.url.topology != .server })
+        rules?.initAdvice = initAdvice
         if identities.count > 1, rules != nil || identities.contains(where: { $0.url.topology != .server }) {
             throw LockError(
                 .misconfigured,
@@ -68,7 +72,7 @@ struct NodeFactory: Sendable {
             var factory: NodeFactory = self
             factory.connection.logins = logins
             let node: any LockNode = factory.node(identity, on: reactor)
-            logins.onFailure = { [weak node] in node?.onEvent?(.refused($0)) }
+            logins.onFailure = { [weak node] in node?.onEvent?(.loginFailed($0)) }
             return node
         }
     }

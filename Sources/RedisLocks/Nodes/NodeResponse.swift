@@ -12,6 +12,12 @@ package enum NodeResponse: Sendable, Equatable {
     var lastAttempt: RunAttempt? { if case .reply(.lastAttempt(let attempt)) = self { attempt } else { nil } }
     var scan: KeyScan? { if case .reply(.scanned(let scan)) = self { scan } else { nil } }
 
+    /// The answer to `findTokens` that shows best that the nodes are in use; `nil` if none does.
+    static func evidenceOfUse(among responses: [NodeResponse]) -> NodeResponse? {
+        responses.first { if case .reply(.holdsTokens) = $0 { true } else { false } }
+            ?? responses.first { if case .reply(.holdsWaiters) = $0 { true } else { false } }
+    }
+
     /// Whether a ticket that got this answer may be waiting in the queue. A node also keeps tickets during a pause.
     package var mayKeepTicket: Bool {
         switch self {
@@ -78,6 +84,8 @@ package enum NodeReply: Sendable, Equatable {
     case initialized
     /// The node has voted before, as this key with fencing tokens shows.
     case holdsTokens(String)
+    /// The node has no fencing tokens, but this key shows that clients wait for a lock.
+    case holdsWaiters(String)
 }
 
 /// A key that has the format of one of our locks.

@@ -107,13 +107,15 @@ extension LockError {
     {
         let names = request.terms.nameStrings
         guard let reason = nodes.guardStatus(of: request.terms.names)?.sentence(for: reports[0]) else {
-            return unreachable(names, reports, waited: waited)
+            return unreachable(names, reports, waited: waited, nodes.initAdvice)
         }
         return LockError.outage("The lock \(names.quoted) was not granted: \(reason)", names: names, nodes: reports)
     }
 
-    static func unreachable(_ names: [String], _ reports: [NodeReport], waited: Duration) -> LockError {
-        if let abstention = abstention(reports) {
+    private static func unreachable(_ names: [String], _ reports: [NodeReport], waited: Duration, _ advice: InitAdvice)
+        -> LockError
+    {
+        if let abstention = abstention(reports, advice) {
             return LockError.outage(
                 "Too few nodes vote to take the lock \(names.quoted): \(abstention)", names: names,
                 nodes: reports)
@@ -144,7 +146,7 @@ extension LockError {
     }
 
     /// Explains how the restart guard or a skewed clock prevents a majority; `nil` if neither is the cause.
-    private static func abstention(_ reports: [NodeReport]) -> String? {
+    private static func abstention(_ reports: [NodeReport], _ advice: InitAdvice) -> String? {
         var unreachable = 0
         var quarantined: [(node: String, remaining: Duration)] = []
         var skewed: [String] = []
@@ -161,7 +163,7 @@ extension LockError {
             return
                 "\(quarantined.map(\.node).joined(separator: ", ")) restarted, or \(quarantined.count == 1 ? "was" : "were") "
                 + "emptied or added, and may have forgotten locks that are held; wait another \(longest.inSeconds) (or run "
-                + "`redislock init`, if the fleet has never granted a lock)."
+                + "\(advice), if the fleet has never granted a lock)."
         }
         return skewed.isEmpty
             ? nil : "the clock of \(skewed.joined(separator: ", ")) is off; synchronize the nodes' clocks."

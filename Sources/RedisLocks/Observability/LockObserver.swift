@@ -30,7 +30,7 @@ final class LockObserver: Sendable {
 
     private let droppedLosses = DroppedLosses()
 
-    init(logger: Logger) {
+    init(logger: Logger, onLoginFailure: (@Sendable (String) -> Void)? = nil) {
         self.logger = logger
         let (stream, continuation) = AsyncStream.makeStream(
             of: EngineEvent.self, bufferingPolicy: .bufferingNewest(Self.backlog))
@@ -41,6 +41,7 @@ final class LockObserver: Sendable {
             var failovers = FailoverObserver(logger: logger)
             for await event in stream {
                 if case .node(let node, let happening) = event { failovers.tell(happening, of: node) }
+                if case .node(_, .loginFailed(let reason)) = event { onLoginFailure?(reason) }
                 Self.tell(event, logger, metrics)
                 for (reason, count) in droppedLosses.take() { metrics.lost(reason).increment(by: count) }
             }
@@ -133,7 +134,7 @@ final class LockObserver: Sendable {
             logger.info("Lock node connected", metadata: ["node": "\(node)"])
         case .node(let node, .disconnected(let reason)):
             logger.warning("Lock node disconnected", metadata: ["node": "\(node)", "reason": "\(reason)"])
-        case .node(let node, .refused(let reason)):
+        case .node(let node, .refused(let reason)), .node(let node, .loginFailed(let reason)):
             logger.error("Lock node refused", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .caveat(let caveat)):
             logger.notice("Lock node with a caveat", metadata: ["node": "\(node)", "caveat": "\(caveat)"])

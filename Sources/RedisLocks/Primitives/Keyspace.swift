@@ -72,6 +72,14 @@ package final class Keyspace: Sendable, Equatable {
         return key == bootKey || key.hasPrefix(terms)
     }
 
+    /// Whether a key that matches ``fencePattern`` is one that clients write while they wait.
+    func isOfWaiters(_ key: String) -> Bool {
+        ["tickets", "order", "expiries", "next", "waiters"].contains { purpose in
+            if prefix.isEmpty { return key.hasSuffix(":{\(purpose)}\(Self.fenceSuffix)") }
+            return key.hasPrefix("\(prefix)redis-locks:\(purpose):") || key.hasSuffix("}:\(purpose)\(Self.fenceSuffix)")
+        }
+    }
+
     // MARK: Keys of a name
 
     /// In a Redis Cluster each hash tag has a sequence of its own: a script may not use keys of different slots.

@@ -29,6 +29,7 @@ final class NodeGroup {
     let nodes: [any LockNode]
     let quorum: Quorum
     let labels: [String]
+    let initAdvice: InitAdvice
     private(set) var state = State.unconnected
     private(set) var health: NodeHealth
     private(set) var clocks: ClockMonitor
@@ -46,6 +47,7 @@ final class NodeGroup {
         nodes = runtime.makeNodes()
         quorum = Quorum(of: nodes.count)
         labels = nodes.map(\.label)
+        initAdvice = runtime.initAdvice
         timers = runtime.timers
         connectTimeout = configuration.connectTimeout
         self.report = report

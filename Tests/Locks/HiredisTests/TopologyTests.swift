@@ -52,7 +52,7 @@ struct TopologyTests {
             ("redis+ring://:secret@a", "unknown scheme"),
         ])
     func refused(text: String, advice: String) throws {
-        let error = try #require(throws: RedisError.self) { try RedisURL(text) }
+        let error = try #require(throws: RedisError.self) { try RedisURL(text).checkSeeds(for: RedisConfiguration()) }
         #expect(error.message.contains(advice) && !error.message.contains("secret"))
     }
 

@@ -10,12 +10,14 @@ struct LoginOutageTests {
 
     private func withClient(
         _ nodes: LockNodes, _ credentials: RedisLocks.Credentials.Provider? = nil,
+        forSentinels: RedisLocks.Credentials.Provider? = nil,
         _ body: (RedisLocks) async throws -> Void
     ) async throws {
         var configuration = ModeFleet.configuration
         configuration.nodeTimeout = .seconds(1)
         configuration.connectTimeout = .seconds(1)
         configuration.credentials = credentials
+        configuration.sentinelCredentials = forSentinels
         let logger = Logger(label: "test") { _ in log }
         try await RedisLocks.with(nodes, configuration: configuration, logger: logger) { try await body($0) }
         #expect(!"\(log.entries)".contains("secret"))
@@ -129,6 +131,39 @@ struct LoginOutageTests {
                     try group.master.command("CLIENT", "KILL", "TYPE", "normal")
                     #expect(try await locks.withLock("x") { $0.isValid })
                     try await waitUntilLogged(sentinel.address)
+                }
+            }
+        }
+    }
+
+    @Test("If the master fails while the Sentinels refuse the login, the error says so until they get their password")
+    func sentinelPasswordInRealTime() async throws {
+        try await RedisTestGroup.with(.init(sentinels: 0)) { group in
+            try await group.master.withSentinel { sentinel in
+                let trouble = try LoginTrouble(.oldToken, on: [sentinel])
+                try group.master.command("ACL", "SETUSER", "locks", "on", ">master", "~*", "&*", "+@all")
+                let ofMaster: RedisLocks.Credentials.Provider = { server in
+                    #expect(server != sentinel.address)
+                    return .init(user: "locks", password: "master")
+                }
+                let ofSentinel: RedisLocks.Credentials.Provider = { server in
+                    #expect(server == sentinel.address)
+                    return .init(password: try trouble.password())
+                }
+                let nodes = LockNodes.sentinel(sentinel.serviceURL + "?sentinel_username=app")
+                try await withClient(nodes, ofMaster, forSentinels: ofSentinel) { locks in
+                    func failure() async -> String {
+                        await #expect(throws: LockError.self) { try await locks.acquire("x", wait: .zero) }?.description
+                            ?? ""
+                    }
+                    try await locks.initialize()
+                    try trouble.begin()
+                    try group.master.kill()
+                    try await waitUntil("the error names the Sentinel") {
+                        await failure().contains("\(sentinel.address) refused")
+                    }
+                    try trouble.end()
+                    try await waitUntil("the Sentinel answers again") { await !failure().contains("WRONGPASS") }
                 }
             }
         }

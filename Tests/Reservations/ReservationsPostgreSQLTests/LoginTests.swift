@@ -64,7 +64,7 @@ struct LoginTests {
                 #expect(error?.code == ([.oldToken, .noLogin].contains(trouble) ? .misconfigured : .unavailable))
                 #expect(.now - start > .milliseconds(900), "the call has waited for a connection")
                 let payment = await #expect(throws: ReservationError.self) {
-                    try await service.confirm(ReservationID(), for: "ann", key: "payment")
+                    try await service.confirm(.make(), for: "ann", key: "payment")
                 }
                 #expect(payment?.isRetryable == true && payment?.httpStatus == 503 && payment?.retryAfter != nil)
                 #expect(payment?.isLoginOutage == (error?.code == .misconfigured))

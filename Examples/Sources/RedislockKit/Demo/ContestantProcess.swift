@@ -93,7 +93,7 @@ extension DemoStage {
             .path("/bin/sh"),
             arguments: Arguments(["-c", Self.lifeline, "sh"] + run + ["--", "sh", "-c", script]),
             // The URLs are not passed as arguments, because a password would show in the process list.
-            environment: .inherit.updating(["REDISLOCK_NODES": nodes.environmentValue]),
+            environment: FleetVariables.cleared.updating(["REDISLOCK_NODES": nodes.environmentValue]),
             platformOptions: options,
             input: .inputWriter, output: .sequence, error: .combinedWithOutput
         ) { execution in

@@ -1,5 +1,5 @@
 import Logging
-import RedisLocks
+@_spi(Redislock) import RedisLocks
 
 #if canImport(Darwin)
     import Darwin
@@ -93,6 +93,7 @@ package final class RunSession: Sendable {
         configuration.holderName = request.holderName
         configuration.waitsOutPauses = request.waitsOutPauses
         configuration.onPause = BackgroundLog.complain(ofPause:)
+        configuration.onLoginFailure = BackgroundLog.complain(ofLogin:)
         configuration.onUnexplainedSkip = { BackgroundLog.complain($0) }
         return configuration
     }

@@ -50,7 +50,7 @@ package struct StaleFenceDrill: Sendable {
         let report = try await Subprocess.run(
             .path(FilePath(program)), arguments: Arguments(arguments),
             // The URLs are not passed as arguments, because a password would show in the process list.
-            environment: .inherit.updating([
+            environment: FleetVariables.cleared.updating([
                 "RESERVATION_STORE": shop.settings.store, "REDISLOCK_NODES": shop.settings.nodes.environmentValue,
             ]),
             platformOptions: options,

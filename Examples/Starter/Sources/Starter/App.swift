@@ -1,3 +1,4 @@
+import Configuration
 import Foundation
 import Hummingbird
 import Logging
@@ -18,11 +19,21 @@ struct App {
         }
     }
 
+    static func makeLocks(_ environment: Environment, logger: Logger) async throws -> RedisLocks {
+        var providers: [any ConfigProvider] = [EnvironmentVariablesProvider()]
+        // Many hosting platforms set REDIS_URL, so use that if REDISLOCK_NODES is not set.
+        if let url = environment.get("REDIS_URL") {
+            providers.append(EnvironmentVariablesProvider(environmentVariables: ["REDISLOCK_NODES": url]))
+        }
+        let settings: RedisLocks.Settings = try await .init(reader: ConfigReader(providers: providers))
+        return try RedisLocks(settings.nodes, configuration: settings.configuration, logger: logger)
+    }
+
     static func serve(_ environment: Environment, logger: Logger) async throws {
         let store: PostgreSQLReservationStore = try .init(url: environment.require("DATABASE_URL"))
         try await store.migrate()
-        let shop: Shop = try Shop(
-            locks: RedisLocks(.node(environment.require("REDIS_URL")), logger: logger),
+        let shop: Shop = try await Shop(
+            locks: makeLocks(environment, logger: logger),
             reservations: ReservationService(store: store, logger: logger),
             documents: Documents(path: environment.get("DOCUMENTS_PATH") ?? "starter.sqlite"),
             logger: logger)

@@ -1,3 +1,4 @@
+@_spi(Redislock) import RedisLocks
 import RedislockKit
 import Subprocess
 @_exported import SuiteSupport
@@ -124,9 +125,9 @@ enum Tool {
     static func inTerminal(_ line: String) -> String { "SHELL=/bin/sh script -qec '\(line)' /dev/null" }
 
     private static func inherited(_ variables: [String: String]) -> Environment {
-        var changes: [Environment.Key: String?] = ["REDISLOCK_NODES": nil, "REDISLOCK_KEY_PREFIX": nil]
+        var changes: [Environment.Key: String?] = [:]
         for (name, value) in variables { changes[Environment.Key(stringLiteral: name)] = value }
-        return .inherit.updating(changes)
+        return FleetVariables.cleared.updating(changes)
     }
 }
 

@@ -43,6 +43,8 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         /// It works like the lock client's provider, and must return within 2 seconds. The default is `nil`, which uses
         /// the credentials in the URL.
         public var credentials: RedisLocks.Credentials.Provider?
+        /// The same for connections to Sentinels. The default is `nil`, which uses the URL's `sentinel_password`.
+        public var sentinelCredentials: RedisLocks.Credentials.Provider?
         /// Whether a password may be sent unencrypted to another machine. The default is `false`.
         public var unsafeAllowPlaintextPasswords = false
 
@@ -109,6 +111,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         connection.clientName = "reservation-queue"
         connection.unsafeAllowPlaintextPasswords = configuration.unsafeAllowPlaintextPasswords
         connection.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
+        connection.sentinelCredentials = configuration.sentinelCredentials.map(RedisLocks.Credentials.forConnections)
         connection.logins = LoginHistory { logger.error("The queue cannot log in", metadata: ["reason": "\($0)"]) }
         // Our entries are small. But an entry that another program wrote into a stream must be read to get past it, and
         // one reply may have hundreds of them.

@@ -12,14 +12,18 @@ package enum FleetVariables {
     /// For other servers, it leaves out each variable that would weaken a guard, and says so on stderr.
     static func read(_ keys: [FleetSettings.Key], for urls: [String]) throws(Failure) -> FleetSettings {
         let described: [String] = NodeList.list(Console.environment(NodeList.variable))
-        let areOthers: Bool = urls != described && urls.map(address) != described.map(address)
+        let isSameList: Bool = urls == described || urls.map(address) == described.map(address)
+        let isSameSet: Bool = isSameList || Set(urls.map(address)) == Set(described.map(address))
         var values: [FleetSettings.Key: String] = [:]
         do throws(LockError) {
             for key in keys {
                 guard let value = Console.environment(key.variable) else { continue }
                 let alone: FleetSettings = try FleetSettings([key: value], nodes: max(urls.count, described.count))
-                let weakens: Bool = lowersGuard(alone) || !described.isEmpty && lowersMargin(alone.configuration)
-                if areOthers, weakens {
+                let weakens: Bool =
+                    lowersGuard(alone, of: urls) || !described.isEmpty && lowersMargin(alone.configuration)
+                // Positions in the list mean other servers if the order differs.
+                let isDescribed: Bool = key == .durableNodes ? isSameList : isSameSet
+                if weakens, !isDescribed {
                     Console.complain(
                         "\(key.variable) is ignored, because it applies only to the servers of \(NodeList.variable)")
                 } else {
@@ -37,9 +41,11 @@ package enum FleetVariables {
         LockNodes.Node(url).description.replacing("***@", with: "")
     }
 
-    private static func lowersGuard(_ settings: FleetSettings) -> Bool {
-        !settings.durableNodes.isEmpty || settings.configuration.restartGuard == .unsafeOff
-            || [.unsafeOff, .unsafePauseOnly, .on(replicas: 0)].contains(settings.configuration.failoverGuard)
+    private static func lowersGuard(_ settings: FleetSettings, of urls: [String]) -> Bool {
+        if !settings.durableNodes.isEmpty || settings.configuration.restartGuard == .unsafeOff { return true }
+        // Other URLs have no failover guard by default, so no mode weakens it.
+        return urls.contains { NodeList.isDiscovered($0[...]) }
+            && [.unsafeOff, .unsafePauseOnly, .on(replicas: 0)].contains(settings.configuration.failoverGuard)
     }
 
     private static func lowersMargin(_ configuration: RedisLocks.Configuration) -> Bool {

@@ -111,7 +111,7 @@ package struct OneShot: Sendable {
             }
             let broken = try await locks.breakLock(key)
             try answer(broken ? "\(key): the lock was removed" : "\(key): nobody held it")
-            return (.success, nil)
+            return (.success, broken ? nil : "if you expected a holder, check the servers and the \(nodes.prefixLine)")
         }
     }
 

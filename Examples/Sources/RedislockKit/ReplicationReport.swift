@@ -32,9 +32,9 @@ struct ReplicationReport: Encodable, Sendable {
         ]
         var table = Table(header: ["MASTER", "TERM", "REPLICAS", "MUST CONFIRM", "PAUSE"], rows: [row]).text
         if isPausePending {
-            table +=
-                "\n\nThe pause has not begun. The first client that takes locks decides how long it lasts, so the state and "
-                + "the pause above assume that it has this command's --maximum-ttl."
+            table += pause == nil ? "\n\nThis master has no record of a pause." : "\n\nThe pause has not begun."
+            table += " The first client that takes locks decides how long it lasts, so the tables assume that it has "
+            table += "this command's --maximum-ttl."
         }
         guard replicas == 1, neededConfirmations == 1 else { return table }
         return table

@@ -25,8 +25,8 @@ struct InitCommand: Operation {
             node without tokens has lost its data. In that case, wait until the node votes
             again by itself. --force initializes the nodes anyway, so use it only if you
             know that nobody holds a lock. In a Cluster, or without a key prefix, the
-            Redis user needs the SCAN permission to look for tokens. In those cases, the
-            command also changes nothing if clients are already waiting in a queue.
+            Redis user needs the SCAN permission to look for tokens. Except under Redlock,
+            the command also changes nothing if its scan finds clients in a lock's queue.
 
             The command sees only the tokens of its own --key-prefix. Do not run it while
             clients without that prefix hold the same keys under their full names.

@@ -126,7 +126,7 @@ struct OperatorTests {
             #expect(try server.lastToken() != nil)
             let again = try await Tool.run("break", "--node", server.url, "--key", "job", "--yes")
             #expect(again.status == 0)
-            #expect(again.output.contains("nobody held it"))
+            #expect(again.output.contains("nobody held it") && again.errors.contains("key prefix: none"))
             let second = try await Tool.run(
                 "run", "--node", server.url, "--key", "job", "--", "sh", "-c", "echo $REDISLOCK_FENCING_TOKEN")
             let tokens = [first, second].compactMap { Int64($0.output.filter(\.isNumber)) }

@@ -63,7 +63,9 @@ struct RemedyTests {
         }
     }
 
-    @Test("init says that clients are waiting, and for how long", arguments: ["--replicas 0", "--restart-guard"])
+    @Test(
+        "init says that clients are waiting, and for how long",
+        arguments: ["--replicas 0", "--restart-guard", "--restart-guard --key-prefix shop:"])
     func waiters(options: String) async throws {
         try await RedisTestServer.with { try await expectRefusalForWaiters(options, on: $0.url, [$0]) }
     }

@@ -115,13 +115,16 @@ struct SettingsTests {
     func otherServers() async throws {
         try await Quorum.withNew { quorum in
             let nodes = quorum.servers.map(\.url).joined(separator: ",")
-            let line = "run --key a -n --node \(nodes) -- true"
+            let line = "run --key a -n --node \(quorum.servers.reversed().map(\.url).joined(separator: ",")) -- true"
             let pairs = "UNSAFE_NO_RESTART_GUARD=1&MAXIMUM_TTL=5m&DRIFT_FACTOR=0"
             let other = try await run(line, environment(pairs + "&DURABLE=1"))
             #expect(other.status == 69 && other.errors.contains("/0 --maximum-ttl 300s`"), "\(other)")
             #expect(other.errors.ranges(of: "is ignored").count == 3)
             let same = try await run(line, environment(pairs, nodes: nodes.replacing("://", with: "://app:secret@")))
             #expect(same.status == 0 && same.errors.isEmpty, "\(same)")
+            let guarded = try await run(
+                "run --key a -n --node \(quorum.servers[0].url) -- true", environment("REPLICAS=0"))
+            #expect(guarded.status == 69, "this variable turns a guard on")
         }
     }
 }

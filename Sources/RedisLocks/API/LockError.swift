@@ -361,6 +361,17 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         cause = outcome.cause
     }
 
+    /// Returns whether two reports have the same node and outcome.
+    public static func == (left: NodeReport, right: NodeReport) -> Bool {
+        left.node == right.node && left.outcome == right.outcome
+    }
+
+    /// Hashes the node and the outcome.
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(node)
+        hasher.combine(outcome)
+    }
+
     /// The error text of the node or of its connection; `nil` if there is none.
     var reason: String? {
         switch outcome {

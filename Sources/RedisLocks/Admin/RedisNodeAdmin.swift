@@ -208,7 +208,21 @@ struct RedisNodeAdmin {
                 let response: NodeResponse = node.response(to: result) { $0.integer == 0 ? .pong : .holdsTokens(key) }
                 guard response == .reply(.pong) else { return completion(response) }
             }
-            onNone()
+            lookForWaiters(from: "0", until: stepDeadline, onNone: onNone)
+        }
+    }
+
+    /// Looks only as far as the server allows it, and until `end`.
+    private func lookForWaiters(from cursor: String, until end: Instant, onNone: @escaping () -> Void) {
+        let tolerant: RedisNodeAdmin = RedisNodeAdmin(node: node, deadline: deadline) { response in
+            if case .refused = response.failure?.outcome { onNone() } else { completion(response) }
+        }
+        tolerant.scanPage(at: cursor, matching: keyspace.fencePattern) { next, found in
+            if let key = found.compactMap(\.string).first(where: keyspace.isOfWaiters) {
+                return completion(.reply(.holdsWaiters(key)))
+            }
+            guard next != "0", node.reactor.now < end else { return onNone() }
+            lookForWaiters(from: next, until: end, onNone: onNone)
         }
     }
 

@@ -61,6 +61,8 @@ struct InitAdvice: Sendable, Equatable, CustomStringConvertible {
         let words: [String] = ["redislock", "init"] + servers + nodes.arguments(for: configuration)
         description = "`\(words.map(Self.quotedForShell).joined(separator: " "))`"
         if !arePrintable { description += " with these servers in REDISLOCK_NODES" }
+        if configuration.credentials != nil { description += " and their --password-file" }
+        if configuration.sentinelCredentials != nil { description += " and their --sentinel-password-file" }
     }
 
     private static func quotedForShell(_ word: String) -> String {

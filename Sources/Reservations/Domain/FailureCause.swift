@@ -14,6 +14,13 @@ extension StoreError {
     ///
     /// The code is then ``Code/misconfigured``, but the call may succeed if you repeat it later.
     public var isLoginOutage: Bool { code == .misconfigured && cause == .loginOutage }
+
+    /// Creates an error whose ``isLoginOutage`` is `true`, for your own store or for a test.
+    public static func loginOutage(_ message: String) -> StoreError {
+        var error: StoreError = StoreError(.misconfigured, message)
+        error.cause = .loginOutage
+        return error
+    }
 }
 
 extension ReservationError {

@@ -166,10 +166,7 @@ final class LockedStrategy: BuiltInStrategy {
             .misconfigured where error.isLoginOutage && mayFallBack:
             breaker.open()
             return StoreError(.unavailable, error.message)
-        case .misconfigured where error.isLoginOutage:
-            var outage: StoreError = StoreError(.misconfigured, error.message)
-            outage.cause = .loginOutage
-            return outage
+        case .misconfigured where error.isLoginOutage: return .loginOutage(error.message)
         case .reentrant, .notHeld: return StoreError(.failed, error.message)
         default: return StoreError(error.code.leaseLossReason == nil ? .misconfigured : .busy, error.message)
         }

@@ -35,7 +35,9 @@ struct RedisProviderTests {
         try await RedisLocks.with(.node(url), configuration: configuration) { locks in
             let error = try await #require(throws: LockError.self) { try await locks.acquire("x", wait: .patient) }
             #expect(error.code == .misconfigured)
-            #expect(error.message.contains("`.unsafeOff`") && error.message.contains("fencing tokens"), "\(error)")
+            #expect(
+                error.message.contains("`failoverGuard = .unsafeOff`") && error.message.contains("fencing tokens"),
+                "\(error)")
             #expect(!error.message.contains("until a setting"))
         }
     }

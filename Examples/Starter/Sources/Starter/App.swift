@@ -21,7 +21,7 @@ struct App {
 
     static func makeLocks(_ environment: Environment, logger: Logger) async throws -> RedisLocks {
         var providers: [any ConfigProvider] = [EnvironmentVariablesProvider()]
-        // Many hosting platforms set REDIS_URL, so use that if REDISLOCK_NODES is not set.
+        // Many hosting platforms set REDIS_URL. Prefer REDISLOCK_NODES, which redislock reads, too.
         if let url = environment.get("REDIS_URL") {
             providers.append(EnvironmentVariablesProvider(environmentVariables: ["REDISLOCK_NODES": url]))
         }

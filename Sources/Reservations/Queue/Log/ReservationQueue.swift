@@ -257,7 +257,8 @@ public struct QueueError: Error, Sendable, CustomStringConvertible {
     public let code: Code
     /// A sentence that describes the failure. It contains no secrets, so you can log it.
     public let message: String
-    var isLoginOutage: Bool = false
+    /// Whether a `misconfigured` error is a refused login that has worked before, and so counts as an outage.
+    public var isLoginOutage: Bool = false
 
     /// Creates an error for a queue to throw. The message must not contain secrets.
     public init(_ code: Code, _ message: String) {

@@ -85,7 +85,9 @@ struct AnnouncedAddressTests {
                     let error = await #expect(throws: LockError.self) {
                         try await locks.acquire("job", wait: .seconds(3600))
                     }
-                    #expect(error?.code == .misconfigured && error?.message.contains("`.unsafeOff`") == true)
+                    #expect(
+                        error?.code == .misconfigured && error?.message.contains("`failoverGuard = .unsafeOff`") == true
+                    )
                 }
                 try await RedisLocks.with(.node(proxy.url), configuration: .guarded(.unsafeOff)) { locks async throws in
                     #expect(try await locks.withLock("job") { _ in 1 } == 1)

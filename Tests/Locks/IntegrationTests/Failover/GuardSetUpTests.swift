@@ -61,7 +61,7 @@ struct GuardSetUpTests {
         try await RedisTestServer.with { server in
             let locks = try RedisLocks(.node(server.url), configuration: .guarded())
             let error = await #expect(throws: LockError.self) { try await locks.connect() }
-            #expect(error?.message.contains("`.on(replicas: 0)`") == true, "\(error?.message ?? "")")
+            #expect(error?.message.contains("`failoverGuard = .on(replicas: 0)`") == true, "\(error?.message ?? "")")
             #expect(try await locks.attempt("job").attempt == .unconfirmed)
             await locks.shutdown()
             try await RedisLocks.with(.node(server.url), configuration: .guarded(.on(replicas: 0))) { locks in
@@ -98,7 +98,9 @@ struct GuardSetUpTests {
         try await RedisTestGroup.with(.init(replicas: 4, hasRelays: true)) { group in
             let locks = try RedisLocks(.node(group.url), configuration: .guarded())
             let error = await #expect(throws: LockError.self) { try await locks.acquire("job", wait: .zero) }
-            #expect(error?.code == .quorumUnreachable && error?.message.contains("`.on(replicas: 4)`") == true)
+            #expect(
+                error?.code == .quorumUnreachable
+                    && error?.message.contains("`failoverGuard = .on(replicas: 4)`") == true)
             await locks.shutdown()
             try await RedisLocks.with(.node(group.url), configuration: .guarded(.on(replicas: 4))) { locks in
                 try await locks.initialize()
@@ -122,7 +124,9 @@ struct GuardSetUpTests {
                 let url = isRenamed ? renamed.url : group.master.url(user: "locks", password: "secret")
                 let locks = try RedisLocks(.node(url), configuration: .guarded())
                 let error = await #expect(throws: LockError.self) { try await locks.acquire("job") }
-                #expect(error?.code == .misconfigured && error?.message.contains("`.unsafePauseOnly`") == true)
+                #expect(
+                    error?.code == .misconfigured
+                        && error?.message.contains("`failoverGuard = .unsafePauseOnly`") == true)
                 await locks.shutdown()
                 try await RedisLocks.with(.node(url), configuration: .guarded(.unsafePauseOnly)) { locks in
                     #expect(try await locks.attempt("job").attempt == .paused)

@@ -108,7 +108,11 @@
             case .reply(.released(let count)): "\(count)"
             case .reply(let reply): String("\(reply)".prefix { $0 != "(" })
             case .failure(let failure):
-                if case .refused(let line) = failure.outcome { String(line.prefix { $0 != " " }) } else { "\(failure)" }
+                if case .refused(let line, _) = failure.outcome {
+                    String(line.prefix { $0 != " " })
+                } else {
+                    "\(failure)"
+                }
             }
         }
     }

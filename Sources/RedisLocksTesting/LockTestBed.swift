@@ -26,6 +26,11 @@ public final class LockTestBed: Sendable {
     private let configuration: RedisLocks.Configuration
     private let logger: Logger
     private let otherClients = OutlinedMutex<[RedisLocks]>([])
+    private let wallClocks: OutlinedMutex<[ObjectIdentifier: WallClock]>
+
+    private final class WallClock: Sendable {
+        let offset: OutlinedMutex<Duration> = OutlinedMutex(.zero)
+    }
 
     /// Creates a test bed with one client and its servers. Call ``shutdown()`` when your test is done.
     ///
@@ -59,21 +64,23 @@ public final class LockTestBed: Sendable {
         let time = ManualTime(reactor: try Reactor(name: "redis-locks-testing"))
         let isGuarded = configuration.guardTime(nodes: count) != nil
         nodes = (0..<count).map { InMemoryServer(index: $0, time: time, prefix: prefix, isInitialized: isGuarded) }
-        var runtime = Self.runtime(time, clock(time), nodes)
+        let wallClock: WallClock = WallClock()
+        var runtime = Self.runtime(time, clock(time), wallClock, nodes)
         runtime.hasRivals = hasRivals
         locks = try RedisLocks(nodes: count, configuration: configuration, logger: logger, runtime: runtime)
+        wallClocks = OutlinedMutex([ObjectIdentifier(locks): wallClock])
         self.time = time
         self.configuration = configuration
         self.logger = logger
     }
 
     private static func runtime(
-        _ time: ManualTime, _ clock: any TimerScheduler, _ servers: [InMemoryServer]
+        _ time: ManualTime, _ clock: any TimerScheduler, _ wallClock: WallClock, _ servers: [InMemoryServer]
     ) -> LockRuntime {
         var runtime = LockRuntime(reactor: time.reactor, timers: clock, cancellationExecutor: time.reactor) {
             servers.map { $0.connect() }
         }
-        runtime.wallClock = { servers[0].trueMilliseconds }
+        runtime.wallClock = { servers[0].trueMilliseconds + wallClock.offset.withLock { $0.milliseconds } }
         return runtime
     }
 
@@ -97,11 +104,17 @@ public final class LockTestBed: Sendable {
     ///
     /// - Returns: the new client, which is shut down together with the test bed.
     /// - Throws: `LockError` if the client cannot be created.
-    public func makeClient() throws -> RedisLocks {
-        var runtime = Self.runtime(time, time, nodes)
+    public func makeClient() throws -> RedisLocks { try makeClient { _ in } }
+
+    /// - Parameter adapt: changes the client's clock or nodes, to inject faults into one process.
+    package func makeClient(adapting adapt: (inout LockRuntime) -> Void) throws -> RedisLocks {
+        let wallClock: WallClock = WallClock()
+        var runtime = Self.runtime(time, time, wallClock, nodes)
+        adapt(&runtime)
         runtime.endsReactor = false
         let client = try RedisLocks(nodes: nodes.count, configuration: configuration, logger: logger, runtime: runtime)
         otherClients.withLock { $0.append(client) }
+        wallClocks.withLock { $0[ObjectIdentifier(client)] = wallClock }
         let engine = locks.engine
         time.reactor.execute { engine.assumeIsolated { $0.expectRivals() } }
         return client
@@ -189,6 +202,24 @@ public final class LockTestBed: Sendable {
     /// - Parameter instant: the time to advance to. An instant before ``now`` leaves the clock unchanged.
     public func advance(to instant: ContinuousClock.Instant) async {
         await time.advance(to: Instant(instant))
+    }
+
+    /// Sets the wall clock of one client forward or back, as a time service may do.
+    ///
+    /// ```swift
+    /// bed.stepClock(of: bed.locks, by: .seconds(-3600))
+    /// ```
+    ///
+    /// Only scheduled and periodic jobs read that clock. It starts on 1 January 2026 at 00:00 UTC, as those of the servers do.
+    ///
+    /// - Parameters:
+    ///   - client: ``locks`` or a result of ``makeClient()``. Any other client stops the program.
+    ///   - duration: the size of the step, which is negative for a step back.
+    public func stepClock(of client: RedisLocks, by duration: Duration) {
+        guard let clock = wallClocks.withLock({ $0[ObjectIdentifier(client)] }) else {
+            preconditionFailure("This client does not belong to the test bed.")
+        }
+        clock.offset.withLock { $0 += duration }
     }
 
     /// Simulates that your process is suspended while the servers keep running, as when its machine sleeps.

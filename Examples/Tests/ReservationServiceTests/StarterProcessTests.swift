@@ -58,6 +58,7 @@ struct StarterProcessTests {
                 defer { first.process.close() }
                 let ann = try await first.sell(to: "ann")
                 try await waitUntil("ann has a receipt") { first.log.contains(ann) }
+                try await waitUntil("the job has run") { first.log.contains("Hourly report") }
 
                 let second = try Starter(environment)
                 defer { second.process.close() }
@@ -72,7 +73,7 @@ struct StarterProcessTests {
                 #expect(!second.log.contains(ann))
                 try second.process.signal("INT")
                 #expect(try await second.exitStatus() == 0, "\(second.log)")
-                #expect(try redis.command("EXISTS", "sales") == "0")
+                #expect(try redis.command("EXISTS", "sales", "hourly-report") == "0")
             }
         }
     }

@@ -184,7 +184,8 @@ extension RedisLocks {
     /// ```
     ///
     /// A handle works only once. To give a detached lock more time, resume it and detach it again, which gives you a
-    /// new handle. The new `ttl` replaces the lock's remaining time, even if it is shorter.
+    /// new handle. The new `ttl` replaces the lock's remaining time, even if it is shorter. If you then detach it,
+    /// the client logs a warning.
     ///
     /// This method makes one attempt. To keep trying while the servers fail, use ``acquire(_:resuming:ttl:wait:)``.
     /// After a retryable error, you can try the same handle again. But a call that fails or is cancelled halfway
@@ -341,33 +342,14 @@ extension RedisLocks {
 
     /// Stands for election, runs `body` once this caller is the leader, and resigns when `body` ends.
     ///
-    /// Each call serves at most one term. To stand again after losing the leadership, for example in a restart of
-    /// Redis, call the method in a loop:
-    ///
     /// ```swift
-    /// while true {
-    ///     do {
-    ///         try await locks.withLeadership("indexer", metadata: "10.0.0.7:8080") { lease in
-    ///             do {
-    ///                 while true {
-    ///                     try await save(fence: lease.fencingToken)
-    ///                     try await Task.sleep(for: .seconds(1))  // Throws when the lease is lost.
-    ///                 }
-    ///             } catch let stale as StaleFence {
-    ///                 logger.warning("Resigning: \(stale)")
-    ///                 if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-    ///             }
-    ///         }
-    ///     } catch let error as LockError where error.isLeaseLost || error.isRetryable {
-    ///         logger.warning("Standing for election again: \(error)")
-    ///     }
-    ///     try await Task.sleep(for: .seconds(1))
+    /// try await locks.withLeadership("indexer", metadata: "10.0.0.7:8080") { lease in
+    ///     try await save(fence: lease.fencingToken)
     /// }
     /// ```
     ///
-    /// The loop needs both conditions, because ``LockError/isRetryable`` is `false` for a lost lease. Any other error
-    /// ends it, including the cancellation of its task and the shutdown of the client. A leader whose write
-    /// is refused resigns. It calls ``Lease/raiseTokens(above:)`` first, or the next leader might be refused, too.
+    /// Each call serves at most one term. To stand again after losing the leadership, for example in a restart of
+    /// Redis, use ``leaderService(_:metadata:ttl:_:)``.
     ///
     /// This method is `withLock` in the mode ``LockMode/leader(metadata:)``. The lease's fencing token identifies the
     /// leader's term, and ``Configuration/maximumHold`` does not limit how long the term lasts.
@@ -415,27 +397,6 @@ extension RedisLocks {
     }
 
     /// Stands for election and runs `body` as the leader, unless the task's `ServiceGroup` begins to shut down first.
-    ///
-    /// ```swift
-    /// while !Task.isShuttingDownGracefully {
-    ///     do {
-    ///         try await locks.withLeadershipUnlessShuttingDown("indexer") { lease in
-    ///             do {
-    ///                 while !Task.isShuttingDownGracefully {
-    ///                     try await save(fence: lease.fencingToken)
-    ///                     try await Task.sleep(for: .seconds(1))  // Throws when the lease is lost.
-    ///                 }
-    ///             } catch let stale as StaleFence {
-    ///                 logger.warning("Resigning: \(stale)")
-    ///                 if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-    ///             }
-    ///         }
-    ///     } catch let error as LockError where error.isLeaseLost || error.isRetryable {
-    ///         logger.warning("Standing for election again: \(error)")
-    ///     }
-    ///     if !Task.isShuttingDownGracefully { try await Task.sleep(for: .seconds(1)) }
-    /// }
-    /// ```
     ///
     /// At a graceful shutdown, a waiting candidate returns `nil`. In every other respect, this method behaves like
     /// ``withLeadership(_:metadata:ttl:wait:isolation:_:)``.
@@ -510,7 +471,7 @@ extension RedisLocks {
     ///
     /// The method does not schedule anything, so call it from a timer on each machine. Each scheduled run is called an
     /// *occurrence*, and is identified by the start of its period. ``Configuration/maximumHold`` limits how long a run
-    /// may take.
+    /// may take. If you have no scheduler, use ``jobService(_:schedule:guarantee:startingDeadline:ttl:maximumHold:_:)``.
     ///
     /// - Parameters:
     ///   - name: the name of the job's lock. Give each schedule its own name.

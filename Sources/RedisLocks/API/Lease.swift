@@ -267,7 +267,8 @@ extension LockError {
         let names = lease.names
         let advice =
             reason == .maximumHold
-            ? " For longer work, raise `Configuration.maximumHold`, which is 1 h by default." : ""
+            ? " For longer work, pass `maximumHold` to `lock` or `jobService`, or raise `Configuration.maximumHold`, which is 1 h by default."
+            : ""
         return LockError(
             .leaseLost(reason), "The lease on \(names.quoted) was lost: \(reason). Others may hold it now.\(advice)",
             names: names, nodes: reason == .expired ? lease.state.failedRenewal : [], bodyError: bodyError)

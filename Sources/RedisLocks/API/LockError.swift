@@ -202,6 +202,8 @@ public struct LockError: Error, Sendable {
         }
     }
 
+    var isThrownByBody: Bool { details.isThrownByBody }
+
     /// The same error, after it has left the body of a lock.
     var thrownByBody: LockError {
         LockError(Details(code, message, names, nodes, bodyError, holderName, isThrownByBody: true))

@@ -1,4 +1,4 @@
-/// The choice of whether `runOnce` repeats a job after a run has failed or its process has crashed.
+/// The choice of whether a job is repeated after a run has failed or its process has crashed.
 ///
 /// ```swift
 /// try await locks.runOnce("report", every: .seconds(3600), guarantee: .untilDone) { lease in
@@ -13,7 +13,7 @@ public enum RunGuarantee: Sendable, Hashable {
     /// Another caller takes over after a run has failed, so the body must be idempotent.
     ///
     /// The occurrence is recorded only when the body returns without having been cancelled. By default, the other
-    /// callers wait for the lock in the meantime. The call whose run has failed does not try again itself.
+    /// callers wait for the lock in the meantime. A `jobService` also tries again itself, but `runOnce` does not.
     case untilDone
 }
 

@@ -43,6 +43,18 @@ final class LockClient: Sendable {
     }
 
     var now: Instant { engine.runtime.timers.now }
+    var hasShutDown: Bool { isShutDown.load(ordering: .relaxed) }
+
+    /// Sleeps on the client's clock, which a test may control. It ends early if the task is cancelled or the reactor stops.
+    func sleep(for duration: Duration) async {
+        let (alarm, ring) = AsyncStream<Never>.makeStream()
+        let runtime: LockRuntime = engine.runtime
+        let end: Instant = now + duration
+        let timer: OutlinedMutex<TimerID?> = OutlinedMutex(nil)
+        runtime.reactor.execute { timer.withLock { $0 = runtime.timers.schedule(at: end) { ring.finish() } } }
+        for await _ in alarm {}
+        if Task.isCancelled { runtime.reactor.execute { timer.withLock { $0.map(runtime.timers.cancel) } } }
+    }
 
     func shutdown(waitsForAllHolders: Bool = false) async {
         await engine.close(waitsForAllHolders: waitsForAllHolders)
@@ -121,8 +133,8 @@ final class LockClient: Sendable {
     private nonisolated(nonsending) func wait(for request: LockRequest) async -> AcquireResult {
         let mayWaitOut = waitsOutPauses && request.longestWait > .zero && request.handle == nil
         let result: AcquireResult =
-            if request.waitsForServers {
-                await findAndResume(request)
+            if request.handle != nil {
+                await resume(request)
             } else if mayWaitOut {
                 await waitOutPauses(for: request)
             } else {
@@ -132,18 +144,9 @@ final class LockClient: Sendable {
         return result
     }
 
-    /// Reads the lock before resuming it, so that an outage leaves the handle untouched, and a spent handle is refused
-    /// even during a pause.
     @inline(never)
-    private func findAndResume(_ request: LockRequest) async -> AcquireResult {
-        var request: LockRequest = request
-        do {
-            let remaining: Duration = try await find(request, releases: false)
-            request.expiry = now + remaining
-        } catch {
-            return .failed(error)
-        }
-        return await waitOnce(for: request)
+    private func resume(_ request: LockRequest) async -> AcquireResult {
+        await Resumption(client: self, request: request).run()
     }
 
     @inline(never)
@@ -151,7 +154,7 @@ final class LockClient: Sendable {
         await PauseTolerantWait(request: request, engine: engine, onPause: configuration.onPause).run(waitOnce)
     }
 
-    private nonisolated(nonsending) func waitOnce(for request: LockRequest) async -> AcquireResult {
+    nonisolated(nonsending) func waitOnce(for request: LockRequest) async -> AcquireResult {
         if Task.isCancelled { return .failed(.cancelledWait(request.terms.nameStrings)) }
         if let onPosition = request.onPosition { return await wait(for: request, telling: onPosition) }
         return await suspend(as: request.id) { engine.acquire(request, completion: $0) }
@@ -194,7 +197,18 @@ final class LockClient: Sendable {
     }
 
     func detach(_ grant: Grant, wait: Wait?) async -> DetachResult {
-        await suspend { engine.detach(grant, wait: wait?.budget, completion: $0) }
+        let result: DetachResult = await suspend { engine.detach(grant, wait: wait?.budget, completion: $0) }
+        if case .detached = result, let before = grant.state.deadlineBeforeResume, grant.state.deadline < before {
+            observer.log(
+                .warning,
+                "A detached lock expires sooner than before it was resumed: pass its `ttl` when you resume it",
+                [
+                    "names": .array(grant.state.names.map { .string($0.string) }),
+                    "remaining": "\((grant.state.deadline - now).inSeconds)",
+                    "instead_of": "\((before - now).inSeconds)",
+                ])
+        }
+        return result
     }
 
     /// A release cannot be cancelled, and takes a bounded time.

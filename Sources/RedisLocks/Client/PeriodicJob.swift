@@ -8,32 +8,45 @@ struct PeriodicJob {
     private let occurrence: Occurrence
     /// `nil` if the caller has named the occurrence.
     private let period: Duration?
+    private let isScheduled: Bool
 
-    /// - Parameter instant: in ms since 1970.
-    init(_ name: String, instant: Int64, period: Duration? = nil, in client: LockClient) throws(LockError) {
+    /// `instant` is in ms since 1970. By default, it may be ahead of the server's clock by the period, or else by a day.
+    init(_ name: String, instant: Int64, period: Duration? = nil, maximumLead: Duration? = nil, in client: LockClient)
+        throws(LockError)
+    {
         guard instant >= 0 else {
             throw LockError(
                 .misconfigured, "`occurrence` of \([name].quoted) is \(instant); use milliseconds since 1970.",
                 names: [name])
         }
         self.client = client
+        isScheduled = maximumLead != nil
         self.period = period.map { .milliseconds($0.milliseconds) }
         occurrence = Occurrence(
-            name: try LockName(name, under: client.prefix), instant: instant, period: period?.milliseconds ?? 86_400_000
-        )
+            name: try LockName(name, under: client.prefix), instant: instant,
+            period: period?.milliseconds ?? 86_400_000,
+            maximumLead: maximumLead?.milliseconds)
     }
 
     /// Chooses the occurrence whose period contains the current time on the caller's clock.
     init(_ name: String, period: Duration, offset: Duration, in client: LockClient) throws(LockError) {
-        guard (.seconds(1)...Self.longestPeriod).contains(period) else {
-            throw LockError(
-                .misconfigured,
-                "The period of \([name].quoted) is \(period.inSeconds); it must be from 1 s to 366 days.",
-                names: [name])
-        }
+        try Self.check(period, of: name)
         let now = client.engine.runtime.wallClock()
         let length = period.milliseconds
         try self.init(name, instant: now - (now - offset.milliseconds % length) % length, period: period, in: client)
+    }
+
+    static func check(_ duration: Duration, called subject: String = "period", of name: String) throws(LockError) {
+        guard !(.seconds(1)...longestPeriod).contains(duration) else { return }
+        throw LockError(
+            .misconfigured,
+            "The \(subject) of \([name].quoted) is \(duration.inSeconds); it must be from 1 s to 366 days.",
+            names: [name])
+    }
+
+    static func makeRunID() -> OwnerID {
+        var generator: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
+        return OwnerID(using: &generator)
     }
 
     func run<Result>(
@@ -67,7 +80,7 @@ struct PeriodicJob {
         return outcome ?? .runningElsewhere
     }
 
-    private nonisolated(nonsending) func attempt<Result>(
+    nonisolated(nonsending) func attempt<Result>(
         _ body: LockBody.Closure<Result>, _ guarantee: RunGuarantee, under lease: Lease, _ times: LockTimes
     ) async throws -> Result {
         try lease.checkValid()
@@ -102,7 +115,7 @@ struct PeriodicJob {
         _ = await askAll(.lastAttempt(occurrence.name, writing: attempt), times)
     }
 
-    private func readSkip(afterWaiting wait: Duration?, _ times: LockTimes) async -> SkippedRun {
+    func readSkip(afterWaiting wait: Duration?, _ times: LockTimes) async -> SkippedRun {
         // A run records its success before its end, so this order never finds an end without the success.
         let attempts = await askAll(.lastAttempt(occurrence.name, writing: nil), times)?.responses ?? []
         let runs = await askAll(.lastRun(occurrence.name, forgetting: nil), times)?.responses ?? []
@@ -127,7 +140,7 @@ struct PeriodicJob {
         return client.quorum.isPrevented(by: denials)
     }
 
-    private func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
+    func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
         var skip: SkippedRun = await readSkip(afterWaiting: wait, times)
         if wait != nil, skip.seemsToBeRunning, let attempt = skip.lastAttempt, await hasLostLock(attempt, times) {
             // The run may have ended in the meantime.
@@ -149,49 +162,62 @@ struct PeriodicJob {
         }
     }
 
+    private func isDue(recording: Bool, _ lease: Lease, _ times: LockTimes) async throws(LockError) -> Bool {
+        let verdict: Occurrence.Verdict = try await verdict(
+            recordingAs: recording ? Self.makeRunID() : nil, lease, times
+        ).get()
+        guard verdict == .tooEarly else { return verdict == .due }
+        let name: String = occurrence.name.string
+        let subject: String = period == nil ? "`occurrence`" : "The occurrence"
+        throw LockError(
+            .misconfigured,
+            "\(subject) \(occurrence.instant) of \([name].quoted) is more than "
+                + "\(Duration.milliseconds(occurrence.maximumLead).inSeconds) ahead of the server's clock, and would suppress all runs "
+                + "until then; check this machine's clock, and that the occurrence is in milliseconds.",
+            names: [name])
+    }
+
     /// Retries for up to one ttl. All requests carry the same run id, because one may have succeeded but lost its
     /// answer.
-    private func isDue(recording: Bool, _ lease: Lease, _ times: LockTimes) async throws(LockError) -> Bool {
+    func verdict(recordingAs runID: OwnerID?, _ lease: Lease, _ times: LockTimes) async -> Result<
+        Occurrence.Verdict, LockError
+    > {
         var occurrence = occurrence
         var generator = SystemRandomNumberGenerator()
-        if recording { occurrence.runID = OwnerID(using: &generator) }
+        occurrence.runID = runID
         var failures = 0
         var paused = Duration.zero
         while true {
             do {
-                return try await ask(occurrence, times)
+                return .success(try await ask(occurrence, times))
             } catch {
-                guard error.isTransient, lease.isValid, paused < times.ttl, !Task.isCancelled else { throw error }
+                guard error.isTransient, lease.isValid, paused < times.ttl, !Task.isCancelled else {
+                    return .failure(error)
+                }
             }
             failures += 1
             let pause = BackOff.delay(failures: failures, hint: nil, using: &generator)
             paused += pause
-            // Do not use the engine's timers, which stop when the client shuts down.
-            try? await Task.sleep(for: pause)
+            // On the test bed, a service runs in virtual time, while `runOnce` must go on without the clock advancing.
+            if isScheduled { await client.sleep(for: pause) } else { try? await Task.sleep(for: pause) }
         }
     }
 
     /// An occurrence is due only if a majority says so and no node has it as done, because the others may have lost
     /// data.
-    private func ask(_ occurrence: Occurrence, _ times: LockTimes) async throws(LockError) -> Bool {
+    private func ask(_ occurrence: Occurrence, _ times: LockTimes) async throws(LockError) -> Occurrence.Verdict {
         let name = occurrence.name.string
         guard let answers = await askAll(.occurrence(occurrence), times) else { throw .closedClient([name]) }
         let labels = answers.labels
         let responses = answers.responses
-        if responses.contains(.reply(.occurrence(.done))) { return false }
-        if client.quorum.isReached(by: responses.count { $0 == .reply(.occurrence(.due)) }) { return true }
+        if responses.contains(.reply(.occurrence(.done))) { return .done }
+        if client.quorum.isReached(by: responses.count { $0 == .reply(.occurrence(.due)) }) { return .due }
         if let error = LockError.tooFewAnswers(
             responses, of: labels, to: "keep the record of", name, under: client.prefix)
         {
             throw error
         }
-        let subject: String = period == nil ? "`occurrence`" : "The occurrence"
-        throw LockError(
-            .misconfigured,
-            "\(subject) \(occurrence.instant) of \([name].quoted) is more than "
-                + "\(Duration.milliseconds(occurrence.period).inSeconds) ahead of the server's clock, and would suppress all runs "
-                + "until then; check this machine's clock, and that the occurrence is in milliseconds.",
-            names: [name])
+        return .tooEarly
     }
 
     /// `nil` when the client is closing.

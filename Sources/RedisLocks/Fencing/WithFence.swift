@@ -1,5 +1,3 @@
-import Metrics
-
 extension RedisLocks {
     /// Runs `body` under a lock with the lease's fencing token, and retries with a new lease if your store refuses the
     /// token.
@@ -70,36 +68,7 @@ extension RedisLocks {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Int64) async throws -> Result
     ) async throws -> Result {
-        var attempt = 1
-        while true {
-            // The body's result counts even if its lease is lost afterwards.
-            var answer: Result?
-            var token: Int64 = 0
-            do {
-                return try await withLock(names, ttl: ttl, wait: wait) { lease in
-                    token = lease.fencingToken
-                    do {
-                        let result = try await body(token)
-                        answer = .some(result)
-                        return result
-                    } catch let stale as StaleFence where !stale.passesThroughCall(with: token) {
-                        // If the servers' tokens are behind the fence, every further attempt would be refused, too.
-                        if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-                        throw stale
-                    }
-                }
-            } catch {
-                if let answer { return answer }
-                guard var stale = error as? StaleFence ?? (error as? LockError)?.bodyError as? StaleFence else {
-                    throw error
-                }
-                if stale.passesThroughCall(with: token) { throw stale }
-                stale.lastAttemptToken = token
-                Counter(label: "reservations_stale_fences_total").increment()
-                guard attempt < attempts, await RetryDelay().wait(after: attempt) else { throw stale }
-            }
-            attempt += 1
-        }
+        try await lock(names, ttl: ttl, wait: wait).withFence(attempts: attempts, isolation: isolation, body)
     }
 
     /// Runs a body that is not isolated to an actor under a lock, and retries if your store refuses the fencing token.

@@ -21,6 +21,7 @@ package final class LeaseState: Sendable {
         var canceller: TaskCanceller?
         /// What the nodes answered to a renewal that failed after the last success.
         var failedRenewal: [NodeReport] = []
+        var deadlineBeforeResume: Instant?
     }
 
     package let names: [LockName]
@@ -51,6 +52,12 @@ package final class LeaseState: Sendable {
     }
 
     var failedRenewal: [NodeReport] { fields.withLock { $0.failedRenewal } }
+
+    /// The deadline that the detached lock had when this lease took it over.
+    var deadlineBeforeResume: Instant? {
+        get { fields.withLock { $0.deadlineBeforeResume } }
+        set { fields.withLock { $0.deadlineBeforeResume = newValue } }
+    }
 
     /// Whether the end of the lease was recorded. This does not check the deadline.
     var hasEnded: Bool { fields.withLock { $0.status != .held } }

@@ -36,6 +36,14 @@ final class LockMetrics: Sendable {
         counter("redis_locks_lost_total", [("reason", reason.rawValue)])
     }
 
+    static func failures(ofService name: String) -> Counter {
+        Counter(label: "redis_locks_service_failures_total", dimensions: [("service", name)])
+    }
+
+    static func missedRuns(ofService name: String) -> Counter {
+        Counter(label: "redis_locks_missed_runs_total", dimensions: [("service", name)])
+    }
+
     func replanted(at node: String) -> Counter {
         counter("redis_locks_replanted_total", [("node", node)])
     }

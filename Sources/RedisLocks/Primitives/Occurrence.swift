@@ -13,14 +13,17 @@ package struct Occurrence: Sendable, Equatable {
     /// The scheduled time, in ms since 1970.
     package let instant: Int64
     package let period: Int64
+    /// How far the instant may be ahead of the server's clock.
+    package let maximumLead: Int64
     /// A value unique to one run, or `nil` to only read the record. The lease's owner value would not be unique,
     /// because a hand-off passes it on.
     package var runID: OwnerID?
 
-    package init(name: LockName, instant: Int64, period: Int64, runID: OwnerID? = nil) {
+    package init(name: LockName, instant: Int64, period: Int64, maximumLead: Int64? = nil, runID: OwnerID? = nil) {
         self.name = name
         self.instant = instant
         self.period = period
+        self.maximumLead = maximumLead ?? period
         self.runID = runID
     }
 
@@ -34,7 +37,7 @@ package struct Occurrence: Sendable, Equatable {
             command.append(Keyspace.occurrenceKey(of: name))
             command.append(instant)
             command.append(bytes: runID?.bytes ?? [])
-            command.append(period)
+            command.append(maximumLead)
             command.append(retention)
         }
     }

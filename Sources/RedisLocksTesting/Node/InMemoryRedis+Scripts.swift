@@ -57,7 +57,7 @@ extension InMemoryRedis {
 
     /// OCCURRENCE.
     mutating func record(_ occurrence: Occurrence, at now: WallTime) throws(ScriptError) -> Occurrence.Verdict {
-        guard occurrence.instant - occurrence.period <= now.milliseconds else { return .tooEarly }
+        guard occurrence.instant - occurrence.maximumLead <= now.milliseconds else { return .tooEarly }
         let key = Array(Keyspace.occurrenceKey(of: occurrence.name).utf8)
         let mine = Array("\(occurrence.instant) ".utf8) + (occurrence.runID?.bytes ?? [])
         if let kept = try get(key, at: now), kept != mine,

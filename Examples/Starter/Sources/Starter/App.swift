@@ -35,19 +35,18 @@ struct App {
         let shop: Shop = try await Shop(
             locks: makeLocks(environment, logger: logger),
             reservations: ReservationService(store: store, logger: logger),
-            documents: Documents(path: environment.get("DOCUMENTS_PATH") ?? "starter.sqlite"),
-            logger: logger)
+            documents: Documents(path: environment.get("DOCUMENTS_PATH") ?? "starter.sqlite"))
         try await shop.stock()
 
         let host: String = environment.get("BIND_ADDRESS") ?? "127.0.0.1"
         let port: Int = try environment.get("PORT") == nil ? 8080 : environment.require("PORT", as: Int.self)
         let server: some Service = Application(
             router: makeRouter(shop), configuration: .init(address: .hostname(host, port: port)), logger: logger)
-        let reports: BackgroundTask = BackgroundTask(pause: .seconds(60), logger: logger) {
-            try await cancelWhenGracefulShutdown(shop.reportHourly)
+        let reports: some Service = try shop.hourlyReports {
+            logger.info("Hourly report", metadata: ["report": "\($0)"])
         }
-        let receipts: BackgroundTask = BackgroundTask(pause: .seconds(1), logger: logger) {
-            try await shop.followSales { logger.info("Send a receipt", metadata: ["reservation": "\($0.id)"]) }
+        let receipts: some Service = try shop.followSales {
+            logger.info("Send a receipt", metadata: ["reservation": "\($0.id)"])
         }
 
         // The group stops its services from last to first, so each one comes after those that it needs.

@@ -1,4 +1,3 @@
-import Logging
 import RedisLocks
 import Reservations
 import ServiceLifecycle
@@ -9,7 +8,6 @@ struct Shop: Sendable {
     let locks: RedisLocks
     let reservations: ReservationService
     let documents: Documents
-    let logger: Logger
 
     /// Creates the tickets at the first start. `set` is idempotent, so two processes may start at the same time.
     func stock() async throws {
@@ -27,29 +25,23 @@ struct Shop: Sendable {
         }
     }
 
-    /// Every process calls this once a minute, but the body runs only until it has succeeded once in each hour.
-    func reportHourly() async throws {
-        try await locks.runOnce("hourly-report", every: .seconds(3600), guarantee: .untilDone) { _ in
-            let report: String = try await updateReport()
-            logger.info("Hourly report", metadata: ["report": "\(report)"])
+    /// Every process runs this service, but only one of them updates the report in each hour.
+    func hourlyReports(_ publish: @escaping @Sendable (String) -> Void) throws -> some Service {
+        try locks.jobService("hourly-report", schedule: .every(.seconds(3600)), guarantee: .untilDone) { _, _ in
+            publish(try await updateReport())
         }
     }
 
     /// Only the leader reads the feed. If it crashes before it saves the bookmark, the next leader repeats that sale.
-    func followSales(_ handle: (Reservation) async throws -> Void) async throws {
-        try await locks.withLeadershipUnlessShuttingDown("sales") { lease in
+    func followSales(_ handle: @escaping @Sendable (Reservation) async throws -> Void) throws -> some Service {
+        try locks.leaderService("sales") { lease in
             let bookmark: String = try await documents.load("bookmark") ?? "0"
+            // Write first, so that a leader whose token is refused handles no sale.
+            try await documents.save(bookmark, as: "bookmark", token: lease.fencingToken)
             let events: EventFeed.Events = reservations.feed.events(after: bookmark)
-            do {
-                // Write first, so that a leader whose token is refused handles no sale.
-                try await documents.save(bookmark, as: "bookmark", token: lease.fencingToken)
-                for try await event in events.cancelOnGracefulShutdown() where event.kind == .confirmed {
-                    try await handle(event.reservation)
-                    try await documents.save(event.bookmark, as: "bookmark", token: lease.fencingToken)
-                }
-            } catch let stale as StaleFence where stale.token == lease.fencingToken {
-                if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-                throw stale
+            for try await event in events.cancelOnGracefulShutdown() where event.kind == .confirmed {
+                try await handle(event.reservation)
+                try await documents.save(event.bookmark, as: "bookmark", token: lease.fencingToken)
             }
         }
     }

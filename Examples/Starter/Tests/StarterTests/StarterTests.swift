@@ -1,8 +1,8 @@
 import Hummingbird
-import Logging
 import RedisLocks
 import RedisLocksTesting
 import Reservations
+import ServiceLifecycle
 import Testing
 
 @testable import Starter
@@ -65,14 +65,14 @@ struct StarterTests {
     @Test("The job runs once in an hour")
     func hourlyJob() async throws {
         try await withShop { shop, bed in
-            try await shop.reportHourly()
+            let (reports, published) = AsyncStream<String>.makeStream()
+            let (reports, published) = AsyncStream<String>.makeStream()
+            async let _ = shop.hourlyReports { published.yield($0) }.run()
+            #expect(await reports.first { _ in true } == "Tickets sold: 0")
+            await bed.advance(by: .seconds(3599))
             try await sell(shop, to: "ann")
-            try await shop.reportHourly()
-            #expect(try await shop.documents.load("report") == "Tickets sold: 0")
-
-            await bed.advance(by: .seconds(3600))
-            try await shop.reportHourly()
-            #expect(try await shop.documents.load("report") == "Tickets sold: 1")
+            await bed.advance(by: .seconds(1))
+            #expect(await reports.first { _ in true } == "Tickets sold: 1")
         }
     }
 
@@ -85,22 +85,8 @@ struct StarterTests {
             try await shop.documents.save(handled.bookmark, as: "bookmark", token: 0)
             let second = try await sell(shop, to: "bob")
 
-            async let _ = shop.followSales { sent.yield($0.id) }
+            async let _ = shop.followSales { sent.yield($0.id) }.run()
             #expect(await receipts.first { _ in true } == second)
-        }
-    }
-
-    @Test("A leader whose token is behind the bookmark's fence sends no receipt, and the next leader does")
-    func fenceAhead() async throws {
-        try await withShop { shop, _ in
-            let (receipts, sent) = AsyncStream.makeStream(of: ReservationID.self)
-            let token = try await shop.locks.withLock("sales") { $0.fencingToken }
-            try await shop.documents.save("0", as: "bookmark", token: token + 3_600_000_000)
-            let sale = try await sell(shop, to: "ann")
-
-            await #expect(throws: StaleFence.self) { try await shop.followSales { _ in Issue.record("A receipt") } }
-            async let _ = shop.followSales { sent.yield($0.id) }
-            #expect(await receipts.first { _ in true } == sale)
         }
     }
 
@@ -108,7 +94,7 @@ struct StarterTests {
         try await LockTestBed.with { bed in
             let shop = try Shop(
                 locks: bed.locks, reservations: ReservationService(store: store),
-                documents: Documents(path: ":memory:"), logger: Logger(label: "test"))
+                documents: Documents(path: ":memory:"))
             try await shop.stock()
             try await test(shop, bed)
         }

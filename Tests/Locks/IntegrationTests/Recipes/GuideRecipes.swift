@@ -1,4 +1,3 @@
-import Foundation
 import RedisLocks
 import ServiceLifecycle
 
@@ -108,35 +107,21 @@ enum GuideRecipes: RecipeContext {
             try await locks.withLock("gpu", as: .permits(2, of: 8)) { lease in try lease.checkValid() }
             // end
         },
-        Recipe("leader and observer", isEndless: true) {
+        Recipe("leader service", fence: .writes, isEndless: true) {
             // begin: docs/primitives.md
-            try await locks.withLeadership("indexer", metadata: "10.0.0.7:8080") { lease in
-                try await save(fence: lease.fencingToken)
-            }
-
-            print(try await locks.leader(of: "indexer")?.metadata ?? "nobody")
-            for try await leader in locks.leaders(of: "indexer") { print(leader?.metadata ?? "nobody") }
-            // end
-        },
-        Recipe("nightly job") {
-            // begin: docs/primitives.md
-            let outcome = try await locks.runOnce("report", every: .seconds(86_400), offset: .seconds(15 * 3600)) {
-                lease in
-                try await save(fence: lease.fencingToken)
-            }
-            if case .ran = outcome { print("It ran here") }
-            // end
-        },
-        Recipe("monthly job") {
-            // begin: docs/primitives.md
-            guard let zone = TimeZone(identifier: "Europe/London") else { fatalError("The time zone is unknown") }
-            let calendar = Calendar(identifier: .gregorian)
-            let today = calendar.dateComponents(in: zone, from: .now)
-            if let month = calendar.date(from: DateComponents(timeZone: .gmt, year: today.year, month: today.month)) {
-                try await locks.runOnce("invoices", occurrence: Int64(month.timeIntervalSince1970) * 1000) { lease in
+            let indexer = try locks.leaderService("indexer", metadata: "10.0.0.7:8080") { lease in
+                while !Task.isShuttingDownGracefully {
                     try await save(fence: lease.fencingToken)
+                    try await Task.sleep(for: .seconds(1))  // sleep: virtual
                 }
             }
+            try await indexer.run()
+            // end
+        },
+        Recipe("lock as a value") {
+            // begin: docs/locks.md
+            let importLock = locks.lock("import", ttl: .seconds(30), maximumHold: .seconds(6 * 3600))
+            try await importLock.withLock { lease in try await save(fence: lease.fencingToken) }
             // end
         },
         Recipe("repeated job") {
@@ -147,28 +132,6 @@ enum GuideRecipes: RecipeContext {
                 try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
                     try await save(fence: lease.fencingToken)
                 }
-            }
-            // end
-        },
-        Recipe("leader that stands again", fence: .writes, isEndless: true) {
-            // begin: docs/deploying.md
-            while !Task.isShuttingDownGracefully {
-                do {
-                    try await locks.withLeadershipUnlessShuttingDown("indexer") { lease in
-                        do {
-                            while !Task.isShuttingDownGracefully {
-                                try await save(fence: lease.fencingToken)
-                                try await Task.sleep(for: .seconds(1))  // sleep: virtual
-                            }
-                        } catch let stale as StaleFence {
-                            logger.warning("Resigning: \(stale)")
-                            if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-                        }
-                    }
-                } catch let error as LockError where error.isLeaseLost || error.isRetryable {
-                    logger.warning("Standing for election again: \(error)")
-                }
-                if !Task.isShuttingDownGracefully { try await Task.sleep(for: .seconds(1)) }  // sleep: virtual
             }
             // end
         },
@@ -184,22 +147,6 @@ enum GuideRecipes: RecipeContext {
         configuration.waitsOutPauses = true
         // end
         return configuration
-    }
-
-    static func probeReadiness() async -> Bool {
-        // begin: docs/deploying.md
-        let probe = "ready:\(UUID())"
-
-        func isReady() async -> Bool {
-            do {
-                return try await locks.withLock(probe, wait: .seconds(2)) { _ in true }
-            } catch {
-                logger.warning("Not ready: \(error)")
-                return false
-            }
-        }
-        // end
-        return await isReady()
     }
 
     static func runAsServer(_ worker: some Service) async throws {

@@ -127,15 +127,15 @@ struct RecipeTests {
         "A leader whose store has a damaged fence retries at most once a second, and logs each refusal",
         arguments: writers.filter { $0.isEndless && $0.fence == .writes })
     func damagedFence(_ recipe: Recipe) async throws {
-        try await withProcess { bed, process in
-            let log = InMemoryLogHandler()
-            var logging = process
-            logging.logger = Logger(label: "leader") { _ in log }
+        let log = InMemoryLogHandler()
+        try await withProcess(log: log) { bed, process in
             try await moveFence(of: process, aheadBy: Self.hourInMicroseconds * 24 * 8)
             let start = bed.now
-            async let _ = { [logging] in try await logging.run(recipe) }()
+            async let _ = process.run(recipe)
             _ = try await bed.advanceUntilDone { await process.store.changes.wait { process.store.attempts > 5 } }
-            #expect(bed.now - start >= .seconds(5) && process.store.writes == 0 && log.entries.count >= 5)
+            #expect(
+                bed.now - start >= .seconds(5) && process.store.writes == 0
+                    && log.entries.count { $0.level == .warning } >= 5)
         }
     }
 
@@ -163,12 +163,34 @@ struct RecipeTests {
     func readiness(trouble: String) async throws {
         try await RedisTestServer.with { server in
             try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
-                let process = RecipeProcess(locks: locks)
-                #expect(await process.run(GuideRecipes.probeReadiness))
+                try await locks.checkReady(timeout: .seconds(60))
                 _ = try server.send(trouble.components(separatedBy: " "))
-                #expect(await !process.run(GuideRecipes.probeReadiness))
+                await #expect(throws: LockError.self) { try await locks.checkReady() }
                 try await locks.connect()
             }
+        }
+    }
+
+    @Test("The probes of several clients leave one key in a Cluster, and need only the keys of their name")
+    func readinessInCluster() async throws {
+        try await RedisTestCluster.with(.init(replicas: 0)) { cluster in
+            for server in cluster.servers {
+                try server.command(
+                    "ACL", "SETUSER", "app", "on", ">secret", "+@all", "~seat:*", "~{seat:*}:fence",
+                    "~{redis-locks:*}:fence")
+            }
+            let nodes = LockNodes.cluster(cluster.url.replacing("://", with: "://app:secret@"))
+            for _ in 1...3 {
+                try await RedisLocks.with(nodes, configuration: .patient.with { $0.failoverGuard = .unsafeOff }) {
+                    locks in
+                    for _ in 1...5 { try await locks.checkReady(name: "seat:ready", timeout: .seconds(60)) }
+                    let error = await #expect(throws: LockError.self) {
+                        try await locks.checkReady(timeout: .seconds(60))
+                    }
+                    #expect(error?.code == .misconfigured)
+                }
+            }
+            #expect(try cluster.servers.compactMap { try Int($0.command("DBSIZE")) }.reduce(0, +) == 1)
         }
     }
 
@@ -176,7 +198,7 @@ struct RecipeTests {
         "The nightly job runs once on three clients while a real server is demoted, restarts, and pauses beyond their wait"
     )
     func nightlyInRealTime() async throws {
-        let recipe = try #require(Recipe.all.first { $0.testDescription == "nightly job" })
+        let recipe = try #require(Recipe.all.first { $0.testDescription == "runOnce(every:)" })
         try await RedisTestServer.with { server in
             let store = RecipeStore()
             let configuration = GuideRecipes.deployedConfiguration.lasting(.seconds(4)).with {
@@ -222,11 +244,13 @@ struct RecipeTests {
 
     private func withProcess(
         _ configuration: RedisLocks.Configuration = RedisLocks.Configuration(), nodes: Int = 1,
+        log: InMemoryLogHandler = InMemoryLogHandler(),
         _ body: @escaping @Sendable (LockTestBed, RecipeProcess) async throws -> Void
     ) async throws {
-        try await LockTestBed.with(nodes: nodes, configuration: configuration) { bed in
-            // The monthly job reads the real calendar, and the repeated job needs a failed run.
-            await bed.advance(by: .seconds(Date.now.timeIntervalSince1970 - 1_767_225_600))
+        try await LockTestBed.with(
+            nodes: nodes, configuration: configuration, logger: Logger(label: "test") { _ in log }
+        ) { bed in
+            // The repeated job needs a failed run.
             let process = try RecipeProcess(locks: bed.makeClient(), time: bed.time)
             _ = try? await process.locks.runOnce("report", occurrence: 1) { _ in throw CancellationError() }
             await bed.advance(by: .seconds(1))

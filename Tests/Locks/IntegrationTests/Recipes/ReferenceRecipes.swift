@@ -3,47 +3,10 @@ import RedisLocks
 /// Copies of the recipes in the API reference.
 enum ReferenceRecipes: RecipeContext {
     static let all: [Recipe] = [
-        Recipe("withLeadership", fence: .writes, isEndless: true) {
+        Recipe("withLeadership") {
             // begin: Sources/RedisLocks/API/Coordination.swift
-            while true {
-                do {
-                    try await locks.withLeadership("indexer", metadata: "10.0.0.7:8080") { lease in
-                        do {
-                            while true {
-                                try await save(fence: lease.fencingToken)
-                                try await Task.sleep(for: .seconds(1))  // sleep: virtual
-                            }
-                        } catch let stale as StaleFence {
-                            logger.warning("Resigning: \(stale)")
-                            if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-                        }
-                    }
-                } catch let error as LockError where error.isLeaseLost || error.isRetryable {
-                    logger.warning("Standing for election again: \(error)")
-                }
-                try await Task.sleep(for: .seconds(1))  // sleep: virtual
-            }
-            // end
-        },
-        Recipe("withLeadershipUnlessShuttingDown", fence: .writes, isEndless: true) {
-            // begin: Sources/RedisLocks/API/Coordination.swift
-            while !Task.isShuttingDownGracefully {
-                do {
-                    try await locks.withLeadershipUnlessShuttingDown("indexer") { lease in
-                        do {
-                            while !Task.isShuttingDownGracefully {
-                                try await save(fence: lease.fencingToken)
-                                try await Task.sleep(for: .seconds(1))  // sleep: virtual
-                            }
-                        } catch let stale as StaleFence {
-                            logger.warning("Resigning: \(stale)")
-                            if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-                        }
-                    }
-                } catch let error as LockError where error.isLeaseLost || error.isRetryable {
-                    logger.warning("Standing for election again: \(error)")
-                }
-                if !Task.isShuttingDownGracefully { try await Task.sleep(for: .seconds(1)) }  // sleep: virtual
+            try await locks.withLeadership("indexer", metadata: "10.0.0.7:8080") { lease in
+                try await save(fence: lease.fencingToken)
             }
             // end
         },

@@ -1,0 +1,73 @@
+import ServiceLifecycle
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+extension RedisLocks {
+    /// Creates a service that runs `body` on a schedule, each time in only one process of your fleet.
+    ///
+    /// ```swift
+    /// let report = try locks.jobService("report", schedule: .daily(hour: 3, in: .gmt)) { lease, _ in
+    ///     try await save(fence: lease.fencingToken)
+    /// }
+    /// try await report.run()
+    /// ```
+    ///
+    /// Each scheduled time is an *occurrence*. Until its deadline, the service keeps trying through outages, and waits
+    /// for an earlier run that is still going. If the occurrence has not run by then, the service logs an error, and never
+    /// catches it up. Errors of `body` are logged, too, and do not end the service.
+    ///
+    /// An occurrence does not start while it is more than 5 s ahead of the server's clock.
+    ///
+    /// - Parameters:
+    ///   - name: the name of the job's lock and of its record. Give each schedule its own name.
+    ///   - schedule: the times at which the job runs.
+    ///   - guarantee: whether a run that fails is lost, or is repeated until the deadline.
+    ///   - startingDeadline: how long after its time an occurrence may still start, from 1 s to 366 days. The deadline is
+    ///     never after the next occurrence.
+    ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
+    ///   - maximumHold: the time after which a run is cancelled. If it is `nil`, ``Configuration/maximumHold`` applies.
+    ///   - body: the job, which gets its lease and its scheduled time. A graceful shutdown waits for it.
+    /// - Returns: the service, which you run in a `ServiceGroup` or a task.
+    /// - Throws: ``LockError/Code/misconfigured`` if an argument is invalid.
+    public func jobService(
+        _ name: String, schedule: JobSchedule, guarantee: RunGuarantee = .atMostOnce,
+        startingDeadline: Duration = .seconds(3600), ttl: Duration? = nil, maximumHold: Duration? = nil,
+        _ body: @escaping @Sendable (_ lease: Lease, _ scheduled: Date) async throws -> Void
+    ) throws(LockError) -> JobService {
+        let lock: NamedLock = lock(name, ttl: ttl, maximumHold: maximumHold)
+        let times: LockTimes = try lock.request(wait: nil, hasBody: true).terms.times
+        try schedule.check(for: name)
+        try PeriodicJob.check(startingDeadline, called: "starting deadline", of: name)
+        return JobService(
+            loop: ServiceLoop(client: client, name: name), lock: lock, times: times, schedule: schedule,
+            guarantee: guarantee, startingDeadline: min(startingDeadline, schedule.period ?? startingDeadline),
+            body: body)
+    }
+
+    /// A service that runs a job on a schedule.
+    /// See ``RedisLocks/jobService(_:schedule:guarantee:startingDeadline:ttl:maximumHold:_:)``.
+    public struct JobService: Service, CustomStringConvertible {
+        let loop: ServiceLoop
+        let lock: NamedLock
+        let times: LockTimes
+        let schedule: JobSchedule
+        let guarantee: RunGuarantee
+        let startingDeadline: Duration
+        let body: @Sendable (Lease, Date) async throws -> Void
+
+        /// The name under which a `ServiceGroup` logs this service.
+        public var description: String { "JobService(\(loop.name))" }
+
+        /// Runs the job on its schedule until a graceful shutdown, the task's cancellation or the client's shutdown.
+        ///
+        /// - Throws: ``LockError`` only for a setting that cannot work, such as a missing permission.
+        public func run() async throws {
+            let runner: JobRunner = JobRunner(self)
+            try await loop.run(runner.step) { runner.longestPause }
+        }
+    }
+}

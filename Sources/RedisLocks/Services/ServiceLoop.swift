@@ -1,0 +1,74 @@
+import Logging
+import Reactor
+import ServiceLifecycle
+
+/// Repeats the steps of a service until it is shut down, and backs off after their errors.
+package struct ServiceLoop: Sendable {
+    /// How long one step waits. It then reports an outage, or reads the wall clock again.
+    static let longestWait: Duration = .seconds(30)
+
+    let client: LockClient
+    let name: String
+
+    package var isOver: Bool { Task.isCancelled || Task.isShuttingDownGracefully || client.hasShutDown }
+
+    /// - Parameters:
+    ///   - step: one term, one attempt to run a job, or one wait.
+    ///   - longestPause: limits the back-off after an error.
+    func run(_ step: () async throws -> Void, longestPause: () -> Duration = { longestWait }) async throws {
+        var failures: Int = 0
+        while !isOver {
+            let start: Instant = client.now
+            do {
+                try await step()
+                failures = 0
+            } catch {
+                if error is CancellationError, isOver { return }
+                if let own = error as? LockError, !own.isThrownByBody {
+                    if own.code == .closed || own.code == .leaseLost(.shutdown) { return }
+                    guard own.isTransient || own.isLeaseLost else { throw own }
+                }
+                report(error)
+                failures = client.now - start < Self.longestWait ? failures + 1 : 1
+                await pause(for: min(Self.backOff(after: failures), longestPause()))
+            }
+        }
+    }
+
+    package static func backOff(after failures: Int) -> Duration {
+        min(.seconds(1 << min(failures - 1, 5)), longestWait)
+    }
+
+    /// Ends early at a graceful shutdown or a cancellation.
+    package func pause(for duration: Duration) async {
+        await cancelWhenGracefulShutdown { [client] in await client.sleep(for: duration) }
+    }
+
+    /// Runs `body` under the lock, and returns `false` if somebody else keeps it or the shutdown begins first.
+    func hold(_ request: LockRequest, _ body: LockBody.Closure<Void>) async throws -> Bool {
+        let lease: Lease?
+        do {
+            lease = try await Standby(client: client, request: request).acquire()
+        } catch let error as LockError where error.code == .waitTimedOut {
+            return false
+        }
+        guard let lease else { return false }
+        try await LeaseScope(client: client, request: request, mode: .confirmed, granted: lease).run(isolation: nil) {
+            do {
+                try await body($0)
+            } catch let stale as StaleFence where stale.token == lease.fencingToken {
+                // If the servers' tokens are behind the fence, the next holder would be refused, too.
+                if let seen = stale.seen { await lease.raiseTokens(above: seen) }
+                throw stale
+            }
+        }
+        return true
+    }
+
+    private func report(_ error: any Error) {
+        LockMetrics.failures(ofService: name).increment()
+        var metadata: Logger.Metadata = ["service": "\(name)", "error": "\(error)"]
+        metadata["body_error"] = (error as? LockError)?.bodyError.map { "\($0)" }
+        client.observer.log(.warning, "A service has had an error, and goes on", metadata)
+    }
+}

@@ -1,0 +1,56 @@
+import Foundation
+import RedisLocks
+import Testing
+
+@Suite("Schedules")
+struct JobScheduleTests {
+    private func instants(_ schedule: RedisLocks.JobSchedule, after start: String, count: Int) throws -> [Date] {
+        var time = Int64(try Date(start, strategy: .iso8601).timeIntervalSince1970) * 1000
+        return (0..<count).map { _ in
+            time = schedule.instant(after: time)
+            return Date(timeIntervalSince1970: Double(time / 1000))
+        }
+    }
+
+    @Test("In every time zone, each day of three years has exactly one instant")
+    func everyZone() throws {
+        try #require(TimeZone.knownTimeZoneIdentifiers.count > 300)
+        let start = try Date("2026-01-10T00:00:00Z", strategy: .iso8601)
+        var checked: Set<[Int]> = []
+        for zone in TimeZone.knownTimeZoneIdentifiers.compactMap(TimeZone.init(identifier:)) {
+            // Most zones have the same offsets and transitions as another one.
+            let changes = sequence(first: start) { zone.nextDaylightSavingTimeTransition(after: $0 + 1) }.prefix(8)
+            let rules = changes.flatMap { [Int($0.timeIntervalSince1970), zone.secondsFromGMT(for: $0 + 1)] }
+            guard checked.insert(rules).inserted else { continue }
+            for hour in rules.count > 2 ? [0, 1, 2, 3, 23] : [0, 23] {
+                let dates = try instants(
+                    .daily(hour: hour, minute: 15, in: zone), after: start.ISO8601Format(), count: 1096)
+                let local = dates.map {
+                    Int($0.timeIntervalSince1970) + zone.secondsFromGMT(for: $0) - hour * 3600 - 900
+                }
+                let days = local.map { $0 / 86_400 }
+                let delays = local.map { $0 % 86_400 }.filter { $0 > 0 }
+                let areConsecutive = days.elementsEqual(days[0]..<days[0] + 1096)
+                #expect(areConsecutive && delays.count <= 3 && delays.allSatisfy { $0 <= 7200 }, "\(zone) at \(hour)")
+            }
+        }
+    }
+
+    @Test("A schedule has the documented instants on skipped, repeated and missing times and days")
+    func samples() throws {
+        func expect(_ schedule: RedisLocks.JobSchedule, after day: String, _ expected: String...) throws {
+            let found = try instants(schedule, after: day + "T00:00:00Z", count: expected.count)
+            #expect(found.map { String($0.ISO8601Format().dropFirst(5).prefix(11)) } == expected)
+        }
+        let berlin = try #require(TimeZone(identifier: "Europe/Berlin"))
+        let samoa = try #require(TimeZone(identifier: "Pacific/Apia"))
+        try expect(.daily(hour: 2, minute: 30, in: berlin), after: "2027-03-28", "03-28T01:30", "03-29T00:30")
+        try expect(.daily(hour: 2, minute: 30, in: berlin), after: "2027-10-31", "10-31T00:30", "11-01T01:30")
+        try expect(.daily(hour: 3, in: samoa), after: "2011-12-29", "12-29T13:00", "12-30T13:00", "12-31T13:00")
+        try expect(.weekly(on: .monday, hour: 0, in: berlin), after: "2027-03-20", "03-21T23:00", "03-28T22:00")
+        try expect(
+            .monthly(day: 31, hour: 3, in: .gmt), after: "2028-02-01", "02-29T03:00", "03-31T03:00", "04-30T03:00")
+        try expect(.monthly(day: 1, hour: 0, in: samoa), after: "2027-12-02", "12-31T11:00", "01-31T11:00")
+        try expect(.every(.seconds(900)), after: "2027-01-01", "01-01T00:15", "01-01T00:30")
+    }
+}

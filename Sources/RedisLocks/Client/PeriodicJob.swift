@@ -126,7 +126,7 @@ struct PeriodicJob {
     }
 
     /// Whether too many nodes show that no process with the attempt's holder name has the lock.
-    private func hasLostLock(_ attempt: RunAttempt, _ times: LockTimes) async -> Bool {
+    func hasLostLock(_ attempt: RunAttempt, _ times: LockTimes) async -> Bool {
         let holdings: [NodeResponse] =
             await askAll(.readHolder(occurrence.name, mayBeLarge: false), times)?.responses ?? []
         let queues: [NodeResponse] = await askAll(.readQueue(occurrence.name, isTracked: false), times)?.responses ?? []

@@ -10,7 +10,7 @@ struct Standby {
         guard !Task.isShuttingDownGracefully else { return nil }
         let lease: Lease
         do {
-            lease = try await cancelWhenGracefulShutdown { [client, request] in try await client.acquire(request) }
+            lease = try await cancellingAtGracefulShutdown { [client, request] in try await client.acquire(request) }
         } catch let error as LockError {
             // The same shutdown may have closed the client.
             if Task.isShuttingDownGracefully, !Task.isCancelled { return nil }

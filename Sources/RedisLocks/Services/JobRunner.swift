@@ -36,6 +36,8 @@ final class JobRunner {
     private var plan: Plan
     /// Changes only when the body starts. Until then, a record whose response was lost still counts as our own.
     private var runID: OwnerID = PeriodicJob.makeRunID()
+    /// The occurrence for which a record with that id has been sent.
+    private var recorded: Int64?
 
     private var loop: ServiceLoop { service.loop }
     private var now: Int64 { loop.client.engine.runtime.wallClock() }
@@ -66,13 +68,16 @@ final class JobRunner {
         var verdict: Result<Occurrence.Verdict, LockError>?
         _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) { lease in
             guard (plan.instant..<plan.deadline).contains(now) else { return }
-            verdict = await job.verdict(
-                recordingAs: service.guarantee == .atMostOnce ? runID : nil, lease, service.times)
+            verdict = await ask(job, under: lease)
             guard case .success(.due) = verdict else { return }
             try await job.attempt(runBody, service.guarantee, under: lease, service.times)
         }
         switch try verdict?.get() {
         case .done:
+            // The process that has the record may not know it, and may stop before it starts the run.
+            guard await lastAttempt(of: job)?.occurrence ?? 0 >= plan.instant else {
+                return await loop.pause(for: min(wait, longestPause))
+            }
             await job.reportSkip(afterWaiting: nil, service.times)
             moveOn()
         case .tooEarly:
@@ -82,6 +87,19 @@ final class JobRunner {
                     + "server's clock; synchronize the clocks.")
         case .due, nil: break
         }
+    }
+
+    private nonisolated(nonsending) func ask(_ job: PeriodicJob, under lease: Lease) async -> Result<
+        Occurrence.Verdict, LockError
+    > {
+        // Read first. If two processes each had their record on some of the nodes, both would count the run as done.
+        if recorded != plan.instant {
+            let verdict: Result<Occurrence.Verdict, LockError> = await job.verdict(
+                recordingAs: nil, lease, service.times)
+            guard service.guarantee == .atMostOnce, case .success(.due) = verdict else { return verdict }
+            recorded = plan.instant
+        }
+        return await job.verdict(recordingAs: runID, lease, service.times)
     }
 
     private nonisolated(nonsending) func runBody(under lease: Lease) async throws {
@@ -102,15 +120,28 @@ final class JobRunner {
             in: loop.client)
     }
 
-    private func reportIfMissed() async throws(LockError) {
-        if let attempt = try await makeJob().readSkip(afterWaiting: nil, service.times).lastAttempt {
-            let counts: Bool = service.guarantee == .atMostOnce || attempt.result != .failed
-            // After a later run, Redis no longer knows what became of this one.
-            if attempt.occurrence > plan.instant || attempt.occurrence == plan.instant && counts { return }
+    private func lastAttempt(of job: PeriodicJob) async -> RunAttempt? {
+        await job.readSkip(afterWaiting: nil, service.times).lastAttempt
+    }
+
+    private func hasRunElsewhere(_ job: PeriodicJob) async -> Bool {
+        guard let attempt = await lastAttempt(of: job) else { return false }
+        // After a later run, Redis no longer knows what became of this one.
+        guard attempt.occurrence == plan.instant else { return attempt.occurrence > plan.instant }
+        switch attempt.result {
+        case .succeeded: return true
+        case .failed: return service.guarantee == .atMostOnce
+        case .unfinished: return await !job.hasLostLock(attempt, service.times)
         }
+    }
+
+    private func reportIfMissed() async throws(LockError) {
+        guard try await !hasRunElsewhere(makeJob()) else { return }
         LockMetrics.missedRuns(ofService: loop.name).increment()
-        loop.client.observer.log(
-            .error, "A scheduled job has missed its deadline",
-            ["service": "\(loop.name)", "scheduled": "\(scheduled.ISO8601Format())", "occurrence": "\(plan.instant)"])
+        loop.logger.error(
+            "A scheduled job has missed its deadline, unless its status shows that another process has run it",
+            metadata: [
+                "service": "\(loop.name)", "scheduled": "\(scheduled.ISO8601Format())", "occurrence": "\(plan.instant)",
+            ])
     }
 }

@@ -10,6 +10,11 @@ package struct ServiceLoop: Sendable {
     let client: LockClient
     let name: String
 
+    /// A service has no caller to throw to, so it logs even if the client does not.
+    package var logger: Logger {
+        client.observer.logger.handler is SwiftLogNoOpLogHandler ? Logger(label: "redis-locks") : client.observer.logger
+    }
+
     package var isOver: Bool { Task.isCancelled || Task.isShuttingDownGracefully || client.hasShutDown }
 
     /// - Parameters:
@@ -25,7 +30,7 @@ package struct ServiceLoop: Sendable {
             } catch {
                 if error is CancellationError, isOver { return }
                 if let own = error as? LockError, !own.isThrownByBody {
-                    if own.code == .closed || own.code == .leaseLost(.shutdown) { return }
+                    if own.code == .closed || own.code == .leaseLost(.shutdown) && own.bodyError == nil { return }
                     guard own.isTransient || own.isLeaseLost else { throw own }
                 }
                 report(error)
@@ -41,7 +46,7 @@ package struct ServiceLoop: Sendable {
 
     /// Ends early at a graceful shutdown or a cancellation.
     package func pause(for duration: Duration) async {
-        await cancelWhenGracefulShutdown { [client] in await client.sleep(for: duration) }
+        try? await cancellingAtGracefulShutdown { [client] in await client.sleep(for: duration) }
     }
 
     /// Runs `body` under the lock, and returns `false` if somebody else keeps it or the shutdown begins first.
@@ -69,6 +74,6 @@ package struct ServiceLoop: Sendable {
         LockMetrics.failures(ofService: name).increment()
         var metadata: Logger.Metadata = ["service": "\(name)", "error": "\(error)"]
         metadata["body_error"] = (error as? LockError)?.bodyError.map { "\($0)" }
-        client.observer.log(.warning, "A service has had an error, and goes on", metadata)
+        logger.warning("A service has had an error, and goes on", metadata: metadata)
     }
 }

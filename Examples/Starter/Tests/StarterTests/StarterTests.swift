@@ -66,7 +66,6 @@ struct StarterTests {
     func hourlyJob() async throws {
         try await withShop { shop, bed in
             let (reports, published) = AsyncStream<String>.makeStream()
-            let (reports, published) = AsyncStream<String>.makeStream()
             async let _ = shop.hourlyReports { published.yield($0) }.run()
             #expect(await reports.first { _ in true } == "Tickets sold: 0")
             await bed.advance(by: .seconds(3599))

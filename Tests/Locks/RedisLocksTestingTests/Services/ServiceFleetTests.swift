@@ -67,7 +67,7 @@ struct ServiceFleetTests {
             }
             let leader = try locks.leaderService("leader") { lease in
                 history.begin(lease)
-                try await cancelWhenGracefulShutdown { try await test.work(for: 70) }
+                try await cancellingAtGracefulShutdown { try await test.work(for: 70) }
                 throw ServiceBed.Trouble()
             }
             let job = try locks.jobService(

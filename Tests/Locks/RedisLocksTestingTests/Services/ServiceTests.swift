@@ -23,7 +23,7 @@ struct ServiceTests {
     @Test("A job runs although the responses to its record were lost for longer than its ttl", arguments: [1, 3])
     func lostRecord(nodes: Int) async throws {
         try await ServiceBed.with(nodes: nodes) { bed, test in
-            for node in bed.nodes { node.inject(.applyThenLoseReply, into: [.inspect]) }
+            loseRecord(on: bed)
             async let _ = bed.locks.jobService("job", schedule: hourly) { test.note($1) }.run()
             async let _ = bed.makeClient().jobService("job", schedule: hourly) { test.note($1) }.run()
             await bed.advance(by: .seconds(120))
@@ -31,6 +31,48 @@ struct ServiceTests {
             for node in bed.nodes { node.heal() }
             await bed.advance(by: .seconds(120))
             #expect(test.started == [0])
+        }
+    }
+
+    /// Lets the job's read pass. Its record then reaches only the first node, and gets no response.
+    private func loseRecord(on bed: LockTestBed) {
+        for node in bed.nodes {
+            node.inject(.delayReply(.zero), into: [.inspect], times: 1)
+            node.inject(node === bed.nodes[0] ? .applyThenLoseReply : .hang, into: [.inspect])
+        }
+    }
+
+    @Test("A run is reported as missed if its process stops between the record and the body")
+    func stoppedAfterRecord() async throws {
+        try await ServiceBed.with { bed, test in
+            let job = try bed.locks.jobService("job", schedule: hourly, startingDeadline: .seconds(300)) {
+                test.note($1)
+            }
+            let old = test.group(job)
+            loseRecord(on: bed)
+            async let _ = old.run()
+            await bed.advance(by: .seconds(1))
+            await old.triggerGracefulShutdown()
+            await bed.advance(by: .seconds(60))
+            bed.nodes[0].heal()
+            async let _ = job.run()
+            await bed.advance(by: .seconds(250))
+            #expect(test.started == [] && test.logged("missed its deadline") == 1)
+        }
+    }
+
+    @Test("Under untilDone, a run that hangs beyond the deadline is reported as missed")
+    func hungRun() async throws {
+        try await ServiceBed.with {
+            $0.maximumHold = .seconds(60)
+        } test: { bed, test in
+            async let _ = bed.locks.jobService(
+                "job", schedule: hourly, guarantee: .untilDone, startingDeadline: .seconds(60)
+            ) { _, _ in
+                try await test.work(for: 1000)
+            }.run()
+            await bed.advance(by: .seconds(70))
+            #expect(test.logged("missed its deadline") == 1)
         }
     }
 

@@ -15,7 +15,8 @@ struct StarterProcessTests {
             let built = URL(fileURLWithPath: Program.path).deletingLastPathComponent().appendingPathComponent("Starter")
             try FileManager.default.createSymbolicLink(
                 atPath: "\(process.folder)/Starter", withDestinationPath: built.path)
-            try process.start("/usr/bin/env", ["PORT=0"] + environment + ["\(process.folder)/Starter"])
+            try process.start(
+                "/usr/bin/env", ["-u", "REDISLOCK_NODES", "PORT=0"] + environment + ["\(process.folder)/Starter"])
         }
 
         var log: String { (try? String(contentsOfFile: "\(process.folder)/log", encoding: .utf8)) ?? "" }
@@ -50,17 +51,14 @@ struct StarterProcessTests {
     func twoProcesses() async throws {
         try await PostgreSQLTestCluster.with { postgres in
             try await RedisTestServer.with { redis in
-                let environment = [
-                    "DATABASE_URL=\(postgres.url)", "REDIS_URL=\(redis.url)",
-                    "DOCUMENTS_PATH=\(redis.folder)/starter.sqlite",
-                ]
-                let first = try Starter(environment)
+                let environment = ["DATABASE_URL=\(postgres.url)", "DOCUMENTS_PATH=\(redis.folder)/starter.sqlite"]
+                let first = try Starter(environment + ["REDISLOCK_NODES=\(redis.url)"])
                 defer { first.process.close() }
                 let ann = try await first.sell(to: "ann")
                 try await waitUntil("ann has a receipt") { first.log.contains(ann) }
                 try await waitUntil("the job has run") { first.log.contains("Hourly report") }
 
-                let second = try Starter(environment)
+                let second = try Starter(environment + ["REDIS_URL=\(redis.url)"])
                 defer { second.process.close() }
                 let bob = try await second.sell(to: "bob")
                 // Once bob has a receipt, the bookmark after ann's sale has been saved.

@@ -156,6 +156,7 @@ let package = Package(
                 "RedisLocks", "ReservationStoreConformance", "Reservations", "ReservationsPostgreSQL",
                 "ReservationsSQLite", "TestSupport",
                 .product(name: "GRDB", package: "GRDB.swift"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             path: "Tests/Tools/ReservationWorker"
         ),

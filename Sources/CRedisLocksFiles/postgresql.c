@@ -87,3 +87,11 @@ redis_locks_file redis_locks_postgresql_seats = (const unsigned char[]){
 redis_locks_file redis_locks_postgresql_triggers = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/triggers.sql"
     , 0};
+
+redis_locks_file redis_locks_postgresql_schema_10 = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/schema-10.sql"
+    , 0};
+
+redis_locks_file redis_locks_postgresql_payments = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/payments.sql"
+    , 0};

@@ -23,3 +23,7 @@ redis_locks_file redis_locks_sqlite_schema_8 = (const unsigned char[]){
 redis_locks_file redis_locks_sqlite_schema_9 = (const unsigned char[]){
 #embed "../ReservationsSQLite/SQL/schema-9.sql"
     , 0};
+
+redis_locks_file redis_locks_sqlite_schema_10 = (const unsigned char[]){
+#embed "../ReservationsSQLite/SQL/schema-10.sql"
+    , 0};

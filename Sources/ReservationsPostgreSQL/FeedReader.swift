@@ -46,6 +46,22 @@ struct FeedReader {
             try await steps(after: cursor, through: end.sequence, limit: limit), after: cursor, limit: limit, end: end)
     }
 
+    /// Notes the newest entry and the gaps before it, and waits for the writers that may still fill those. It waits without
+    /// a limit, because a later call would skip the sales that happen meanwhile.
+    func currentCursor() async throws(StoreError) -> Int64 {
+        let start: Rows = try await store.read(
+            """
+            SELECT n.last, ledger_writers(), ARRAY(
+                SELECT generate_series(greatest(n.last - \(Self.window), 1), n.last)
+                EXCEPT SELECT e.sequence FROM ledger e WHERE e.sequence >= n.last - \(Self.window))
+            FROM (SELECT coalesce(max(sequence), 0) AS last FROM ledger) n
+            """, [])
+        while let writers = start[0, 1], writers != "{}", try await !outwait(writers) {}
+        let filled: Rows = try await store.read(
+            "SELECT min(sequence) - 1 FROM ledger WHERE sequence = ANY ($1)", [start[0, 2]])
+        return try Answers.number(filled[0, 0] ?? start[0, 0])
+    }
+
     /// Returns whether these transactions end within `lockTimeout`. It holds no connection between polls, because an
     /// import may keep many readers waiting for a long time.
     private func outwait(_ writers: String) async throws(StoreError) -> Bool {

@@ -1,6 +1,6 @@
 import Reservations
 
-/// The queries that change orders, erase holders, and audit orders.
+/// The queries that change orders, refuse payments, erase holders, and audit orders.
 struct OrderQueries {
     let store: PostgreSQLReservationStore
 
@@ -17,6 +17,17 @@ struct OrderQueries {
             try await store.write(
                 "SELECT outcome, answer FROM \(function)($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
                 parameters))
+    }
+
+    func refuse(_ payment: PaymentRefusal) async throws(StoreError) -> PaymentRefusal.Outcome {
+        let rows: Rows = try await store.write(
+            "SELECT outcome, answer FROM refuse_payment($1, $2, $3)",
+            ["\(payment.id)", payment.holder, payment.reference], isUrgent: true)
+        switch rows[0, 0] {
+        case "refused": return .refused
+        case "notFound": return .notFound
+        default: return .notExpired(try Answers.reservation(rows[0, 1]))
+        }
     }
 
     func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {

@@ -429,3 +429,28 @@ extension PostgreSQLReservationStore: OrderStore, InventoryStore, SeatingStore {
             ?? ""
     }
 }
+
+extension PostgreSQLReservationStore: PaymentStore, ConsumerStore {
+    /// Refuses a payment for an expired hold. See `PaymentStore.refuse(_:)`.
+    public func refuse(_ payment: PaymentRefusal) async throws(StoreError) -> PaymentRefusal.Outcome {
+        try await OrderQueries(store: self).refuse(payment)
+    }
+
+    /// Returns the cursor of the present. See `ConsumerStore.currentCursor()`.
+    public func currentCursor() async throws(StoreError) -> Int64 {
+        try await FeedReader(store: self).currentCursor()
+    }
+
+    /// Returns a consumer's position. See `ConsumerStore.position(ofConsumer:)`.
+    public func position(ofConsumer name: String) async throws(StoreError) -> ConsumerPosition? {
+        try await ConsumerQueries(store: self, name: name).position()
+    }
+
+    /// Saves a consumer's position. See `ConsumerStore.save(_:ofConsumer:replacing:requiring:)`.
+    public func save(
+        _ position: ConsumerPosition, ofConsumer name: String, replacing previous: String?,
+        requiring entry: LedgerEntry?
+    ) async throws(StoreError) -> Bool {
+        try await ConsumerQueries(store: self, name: name).save(position, replacing: previous, requiring: entry)
+    }
+}

@@ -13,7 +13,7 @@ struct Migrations {
     /// Add a table instead of a column: from SQLite 3.44 on, `ADD COLUMN` reads a whole `STRICT` table under the write lock.
     private static let steps: [String] = [
         redis_locks_sqlite_schema_5, redis_locks_sqlite_schema_6, redis_locks_sqlite_schema_7,
-        redis_locks_sqlite_schema_8, redis_locks_sqlite_schema_9,
+        redis_locks_sqlite_schema_8, redis_locks_sqlite_schema_9, redis_locks_sqlite_schema_10,
     ].map { String(cString: $0) }
 
     /// Those before it were drafts that no release had: they are not brought up to date.

@@ -1,12 +1,13 @@
+import GRDB
+import Logging
+import Reservations
+import ServiceLifecycle
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
     import Foundation
 #endif
-import GRDB
-import Logging
-import Reservations
-import ServiceLifecycle
 
 /// A store that keeps stock and reservations in a SQLite file, for the processes of one machine.
 ///
@@ -419,5 +420,32 @@ extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
     @_spi(ReservationService)
     public func termsVersion() async throws(StoreError) -> String {
         try await connections.read { String(try $0.number("SELECT version FROM reservation_terms_version", [])) }
+    }
+}
+
+extension SQLiteReservationStore: PaymentStore, ConsumerStore {
+    /// Refuses a payment for an expired hold. See `PaymentStore.refuse(_:)`.
+    public func refuse(_ payment: PaymentRefusal) async throws(StoreError) -> PaymentRefusal.Outcome {
+        try await connections.write { try Rules($0).refuse(payment) }
+    }
+
+    /// Returns the cursor of the present. See `ConsumerStore.currentCursor()`.
+    public func currentCursor() async throws(StoreError) -> Int64 {
+        try await connections.read { Int64(try $0.number("SELECT coalesce(max(sequence), 0) FROM ledger", [])) }
+    }
+
+    /// Returns a consumer's position. See `ConsumerStore.position(ofConsumer:)`.
+    public func position(ofConsumer name: String) async throws(StoreError) -> ConsumerPosition? {
+        try await connections.read { try ConsumerQueries(tables: $0, name: name).position() }
+    }
+
+    /// Saves a consumer's position. See `ConsumerStore.save(_:ofConsumer:replacing:requiring:)`.
+    public func save(
+        _ position: ConsumerPosition, ofConsumer name: String, replacing previous: String?,
+        requiring entry: LedgerEntry?
+    ) async throws(StoreError) -> Bool {
+        try await connections.write {
+            try ConsumerQueries(tables: $0, name: name).save(position, replacing: previous, requiring: entry)
+        }
     }
 }

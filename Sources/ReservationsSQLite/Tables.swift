@@ -1,10 +1,11 @@
+import GRDB
+import Reservations
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
     import Foundation
 #endif
-import GRDB
-import Reservations
 
 /// The tables as one transaction sees them. Lives as long as the transaction, on the thread of its connection.
 final class Tables: StoreTransaction {
@@ -144,6 +145,20 @@ final class Tables: StoreTransaction {
             ids[bucket] = try row.decode(Int64.self, atIndex: 5)
             return Line(bucket, quantity: try row.decode(atIndex: 4))
         }.sorted { $0.bucket < $1.bucket }
+    }
+
+    /// Late confirmations also work in a file that has not been migrated yet.
+    func isRefused(_ payment: String, for purchase: String) throws -> Bool {
+        try number("SELECT count(*) FROM pragma_table_info('reservation_refused_payment')", []) > 0
+            && number(
+                "SELECT count(*) FROM reservation_refused_payment WHERE purchase = ? AND payment = ?",
+                [purchase, payment]) > 0
+    }
+
+    func refuse(_ payment: String, for purchase: String) throws {
+        try run(
+            "INSERT INTO reservation_refused_payment (purchase, payment, at) VALUES (?, ?, ?)",
+            [purchase, payment, milliseconds])
     }
 
     func insert(_ reservation: Reservation) throws {

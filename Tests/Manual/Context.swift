@@ -31,6 +31,10 @@ public struct Accounts: Sendable {
 
 public func save(fence: Int64) async throws {}
 public func currentPassword() async throws -> String { fatalError() }
-public func isRefunded(_ payment: String, for hold: ReservationID) async throws -> Bool { fatalError() }
+public func refundOnce(_ payment: String, priceOf hold: ReservationID) async throws {}
+public func askStaff(_ payment: String, _ reference: String?) async throws {}
+public func sendReceipt(for sale: Reservation, idempotencyKey: String) async throws {}
+public func setAside(_ sale: Reservation) async throws {}
+public struct BadAddress: Error {}
 public func show(_ values: Any?...) {}
 public func runNightlyJob(locks: RedisLocks, save: @Sendable () async -> Void) async throws {}

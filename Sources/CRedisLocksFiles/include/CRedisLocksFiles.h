@@ -30,6 +30,7 @@ extern redis_locks_file redis_locks_sqlite_schema_6;
 extern redis_locks_file redis_locks_sqlite_schema_7;
 extern redis_locks_file redis_locks_sqlite_schema_8;
 extern redis_locks_file redis_locks_sqlite_schema_9;
+extern redis_locks_file redis_locks_sqlite_schema_10;
 
 extern redis_locks_file redis_locks_postgresql_admit;
 extern redis_locks_file redis_locks_postgresql_answers;
@@ -41,6 +42,7 @@ extern redis_locks_file redis_locks_postgresql_hold;
 extern redis_locks_file redis_locks_postgresql_interface;
 extern redis_locks_file redis_locks_postgresql_inventory;
 extern redis_locks_file redis_locks_postgresql_orders;
+extern redis_locks_file redis_locks_postgresql_payments;
 extern redis_locks_file redis_locks_postgresql_queue;
 extern redis_locks_file redis_locks_postgresql_resolve_batch;
 extern redis_locks_file redis_locks_postgresql_row_locks;
@@ -50,6 +52,7 @@ extern redis_locks_file redis_locks_postgresql_schema_6;
 extern redis_locks_file redis_locks_postgresql_schema_7;
 extern redis_locks_file redis_locks_postgresql_schema_8;
 extern redis_locks_file redis_locks_postgresql_schema_9;
+extern redis_locks_file redis_locks_postgresql_schema_10;
 extern redis_locks_file redis_locks_postgresql_seats;
 extern redis_locks_file redis_locks_postgresql_triggers;
 

@@ -6,7 +6,7 @@ import Tracing
 /// Logs, metrics and spans. Called in the tasks of callers, or by a task of its own for what the engine reports; never on
 /// the Reactor, for log handlers and metrics are the user's code.
 final class LockObserver: Sendable {
-    let logger: Logger
+    private let logger: Logger
     private let metrics = LockMetrics()
     /// Whether a tracer is installed. It is checked only once, because tracing is set up when a process starts.
     let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
@@ -47,6 +47,9 @@ final class LockObserver: Sendable {
             }
         }
     }
+
+    /// A service has no caller to throw to, so it logs even if the client does not.
+    var serviceLogger: Logger { logger.handler is SwiftLogNoOpLogHandler ? Logger(label: "redis-locks") : logger }
 
     func post(_ event: EngineEvent) {
         if case .dropped(.leaseLost(_, let reason)) = events.yield(event) { droppedLosses.add(reason) }

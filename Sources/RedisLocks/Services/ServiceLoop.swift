@@ -3,19 +3,15 @@ import Reactor
 import ServiceLifecycle
 
 /// Repeats the steps of a service until it is shut down, and backs off after their errors.
-package struct ServiceLoop: Sendable {
+struct ServiceLoop: Sendable {
     /// How long one step waits. It then reports an outage, or reads the wall clock again.
     static let longestWait: Duration = .seconds(30)
 
     let client: LockClient
     let name: String
 
-    /// A service has no caller to throw to, so it logs even if the client does not.
-    package var logger: Logger {
-        client.observer.logger.handler is SwiftLogNoOpLogHandler ? Logger(label: "redis-locks") : client.observer.logger
-    }
-
-    package var isOver: Bool { Task.isCancelled || Task.isShuttingDownGracefully || client.hasShutDown }
+    var logger: Logger { client.observer.serviceLogger }
+    var isOver: Bool { Task.isCancelled || Task.isShuttingDownGracefully || client.hasShutDown }
 
     /// - Parameters:
     ///   - step: one term, one attempt to run a job, or one wait.
@@ -40,12 +36,12 @@ package struct ServiceLoop: Sendable {
         }
     }
 
-    package static func backOff(after failures: Int) -> Duration {
+    private static func backOff(after failures: Int) -> Duration {
         min(.seconds(1 << min(failures - 1, 5)), longestWait)
     }
 
     /// Ends early at a graceful shutdown or a cancellation.
-    package func pause(for duration: Duration) async {
+    func pause(for duration: Duration) async {
         try? await cancellingAtGracefulShutdown { [client] in await client.sleep(for: duration) }
     }
 

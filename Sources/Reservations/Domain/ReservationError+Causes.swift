@@ -154,8 +154,9 @@ extension ReservationError {
     /// - Parameters:
     ///   - shortages: at least one.
     ///   - alternatives: free seats, when seats are short.
+    ///   - countsSeats: whether to report seats like counted stock.
     static func shortage(
-        _ shortages: [Shortage], alternatives: [Bucket] = [], attempts: Int
+        _ shortages: [Shortage], alternatives: [Bucket] = [], countsSeats: Bool = false, attempts: Int
     ) -> ReservationError {
         if let unknown = shortages.first(where: { $0.state == nil }) {
             return .unknown(unknown.bucket, attempts: attempts)
@@ -169,7 +170,7 @@ extension ReservationError {
         if let first = shortages.first, let restriction = first.restriction {
             return .restricted(first.bucket.item, by: restriction, attempts: attempts)
         }
-        if shortages.allSatisfy({ $0.bucket.kind == .seat }) {
+        if !countsSeats, shortages.allSatisfy({ $0.bucket.kind == .seat }) {
             let taken = shortages.map(\.bucket)
             return ReservationError(
                 .seatUnavailable(

@@ -61,21 +61,21 @@ public struct ReservationError: Error, Sendable {
         case outcomeUnknown
         /// The hold expired before this call, at the time `at`.
         ///
-        /// The buyer has to reserve again. If `confirm` throws this error, refund the payment. To accept late payments
+        /// The buyer has to reserve again. To accept late payments
         /// while the units are still available, set ``ReservationService/Configuration/lateConfirmation``.
         case holdExpired(at: Date)
         /// The reservation was already confirmed, at the time `at`.
         ///
-        /// If `confirm` throws this error, refund the new payment, because an earlier one has been accepted. If you
+        /// Do not refund because of this error alone: ``PaymentVerdict/alreadySold(_:)`` explains why. If you
         /// wanted to cancel the reservation, call ``ReservationService/giveBack(_:for:key:)`` instead.
         case alreadyConfirmed(at: Date)
         /// The reservation was already cancelled, at the time `at`.
         ///
-        /// The buyer has to reserve again. If `confirm` throws this error, refund the payment.
+        /// The buyer has to reserve again.
         case alreadyCancelled(at: Date)
         /// The reservation was already returned, at the time `at`.
         ///
-        /// If `confirm` throws this error, refund the payment. If a partial return throws it, another return came
+        /// If a partial return throws it, another return came
         /// first, so do not refund the units again.
         case alreadyReturned(at: Date)
         /// The call tried to return or exchange a reservation that is held but not confirmed.
@@ -171,8 +171,7 @@ public struct ReservationError: Error, Sendable {
         case itemClosed(String)
         /// A change, a partial return or an exchange has replaced the reservation.
         ///
-        /// `to` is the id of the reservation that replaced it; continue with that one. If `confirm` throws this error,
-        /// refund the payment: it was made for the old lines and has bought nothing.
+        /// `to` is the id of the reservation that replaced it; continue with that one.
         case alreadyChanged(to: ReservationID)
         /// The holder cannot be erased, because they still have live holds or queued requests.
         ///

@@ -39,12 +39,12 @@ public final class InMemoryReservationStore: ReservationStore, Service {
 
     /// Names a method, for faults.
     package enum Method: String, Sendable, Hashable, CaseIterable {
-        case restock, claim, resolve, extend, expire, read, audit, forget
+        case restock, claim, resolve, extend, expire, read, audit, forget, save
         case enqueue, decide, withdraw, queue
 
         fileprivate var isRequest: Bool {
             switch self {
-            case .restock, .claim, .resolve, .extend, .enqueue, .decide, .withdraw: true
+            case .restock, .claim, .resolve, .extend, .enqueue, .decide, .withdraw, .save: true
             case .expire, .read, .audit, .forget, .queue: false
             }
         }
@@ -351,6 +351,37 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
         try await transaction(.read) { (tables, _) in
             let all = tables.totals { item in item >= .counted(first) && end.map { item < .counted($0) } ?? true }
             return Array(all.prefix(max(limit, 0)))
+        }
+    }
+}
+
+extension InMemoryReservationStore: PaymentStore, ConsumerStore {
+    /// Refuses a payment for an expired hold. See ``PaymentStore/refuse(_:)``.
+    public func refuse(_ payment: PaymentRefusal) async throws(StoreError) -> PaymentRefusal.Outcome {
+        try await withRows(.resolve) { try Rules($0).refuse(payment) }
+    }
+
+    /// Returns the cursor of the present. See ``ConsumerStore/currentCursor()``.
+    public func currentCursor() async throws(StoreError) -> Int64 {
+        try await transaction(.read) { (tables, _) in tables.ledger.last?.sequence ?? 0 }
+    }
+
+    /// Returns a consumer's position. See ``ConsumerStore/position(ofConsumer:)``.
+    public func position(ofConsumer name: String) async throws(StoreError) -> ConsumerPosition? {
+        try await transaction(.read) { (tables, _) in tables.consumers[Array(name.utf8)] }
+    }
+
+    /// Saves a consumer's position. See ``ConsumerStore/save(_:ofConsumer:replacing:requiring:)``.
+    public func save(
+        _ position: ConsumerPosition, ofConsumer name: String, replacing previous: String?,
+        requiring entry: LedgerEntry?
+    ) async throws(StoreError) -> Bool {
+        try await transaction(.save) { (tables, _) in
+            let stored: ConsumerPosition? = tables.consumers[Array(name.utf8)]
+            guard stored?.bookmark == previous, stored?.token ?? 0 <= position.token else { return false }
+            if let entry, !entry.isSame(as: tables.ledger.last { $0.sequence == entry.sequence }) { return false }
+            tables.consumers[Array(name.utf8)] = position
+            return true
         }
     }
 }

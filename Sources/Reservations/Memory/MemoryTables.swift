@@ -37,6 +37,9 @@ package struct MemoryTables: Sendable {
     package var holds: Set<ReservationID> = []
     package var ledger: [LedgerEntry] = []
     package private(set) var requests: [RequestName: RequestRow] = [:]
+    /// The ids of payments and the names of consumers are kept as bytes, as a database compares them.
+    var refusedPayments: [String: Set<[UInt8]>] = [:]
+    var consumers: [[UInt8]: ConsumerPosition] = [:]
     var partitions: [PartitionRow] = []
     /// Two indexes of the waiting requests: their count by the caller's UTF-8 bytes, and their names by partition and
     /// number.

@@ -131,6 +131,14 @@ final class MemoryTransaction: StoreTransaction {
 
     func rename(holder: String, to pseudonym: String) -> Int { tables.rename(holder: holder, to: pseudonym) }
 
+    func isRefused(_ payment: String, for purchase: String) -> Bool {
+        tables.refusedPayments[purchase]?.contains(Array(payment.utf8)) ?? false
+    }
+
+    func refuse(_ payment: String, for purchase: String) {
+        tables.refusedPayments[purchase, default: []].insert(Array(payment.utf8))
+    }
+
     // MARK: Requests and waiting lines
 
     func request(_ name: RequestName) -> RequestRow? { tables.requests[name] }

@@ -8,7 +8,7 @@ import Tracing
 final class Telemetry: Sendable {
     private static let blockedWarningInterval: Duration = .seconds(10)
 
-    private let logger: Logger
+    let logger: Logger
     private let observer: (any ReservationObserver)?
     private let metrics = ReservationMetrics()
     /// Looked up once, so that a call without a tracer pays only for this flag.

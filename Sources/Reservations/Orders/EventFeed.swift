@@ -1,16 +1,10 @@
 /// A feed that reports what happens to reservations, in all processes that share the store.
 ///
-/// ```swift
-/// for try await event in service.feed.events(after: savedBookmark) where event.kind == .confirmed {
-///     try await ship(event.reservation, saving: event.bookmark)
-/// }
-/// ```
-///
 /// Get the feed from ``ReservationService/feed``. The store must conform to ``OrderStore``.
 ///
-/// The feed never skips a committed event, and it delivers the events of each reservation in order. It does not
-/// remember how far you have read. To continue later, store the ``ReservationEvent/bookmark`` of the last event that
-/// you have handled.
+/// The feed never skips a committed event, and it delivers the events of each reservation in order. To handle them,
+/// run a ``consumer(_:locks:from:_:)``. If you read the feed yourself, store the ``ReservationEvent/bookmark`` of the last
+/// event that you have handled.
 public struct EventFeed: Sendable {
     let service: ReservationService
 
@@ -34,12 +28,7 @@ public struct EventFeed: Sendable {
     public func page(
         after bookmark: String, limit: Int = 100, wait: Duration = .zero
     ) async throws(ReservationError) -> EventPage {
-        guard let start = Bookmark(bookmark) else {
-            throw .invalid(
-                "/after",
-                "`after` is neither a bookmark nor a cursor. Pass the unchanged bookmark of an event or a page, or 0.")
-        }
-        return try await page(from: start, limit: limit, wait: wait)
+        try await page(from: Self.parse(bookmark), limit: limit, wait: wait)
     }
 
     /// Reads a page of the events that follow a numeric cursor.
@@ -65,6 +54,20 @@ public struct EventFeed: Sendable {
         try await service.caller.telemetry.trace("events") { () async throws(ReservationError) in
             try await poll(from: start, limit: limit, wait: wait)
         }
+    }
+
+    /// Reads a page without a span, for a consumer that polls all day.
+    func poll(after bookmark: String, limit: Int, wait: Duration) async throws(ReservationError) -> EventPage {
+        try await poll(from: Self.parse(bookmark), limit: limit, wait: wait)
+    }
+
+    private static func parse(_ bookmark: String) throws(ReservationError) -> Bookmark {
+        guard let start = Bookmark(bookmark) else {
+            throw .invalid(
+                "/after",
+                "`after` is neither a bookmark nor a cursor. Pass the unchanged bookmark of an event or a page, or 0.")
+        }
+        return start
     }
 
     private func poll(from start: Bookmark, limit: Int, wait: Duration) async throws(ReservationError) -> EventPage {

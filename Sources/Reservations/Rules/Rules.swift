@@ -122,6 +122,9 @@ package struct Rules {
             return found.replacedBy == nil ? resolution.answer(forEnded: found) : .conflict(found)
         case (.confirm, .expired):
             guard let id = resolution.replacement else { return .conflict(found) }
+            if let payment = resolution.reference, try rows.isRefused(payment, for: id.purchase) {
+                return .conflict(found)
+            }
             return try replace(stored, by: id, resolution)
         default: return .conflict(found)
         }
@@ -130,6 +133,18 @@ package struct Rules {
         try write(ended, actor: resolution.actor)
         try remember(resolution.request, .reservation(ended.id))
         return .done(ended)
+    }
+
+    /// See ``PaymentStore/refuse(_:)``.
+    package func refuse(_ payment: PaymentRefusal) throws -> PaymentRefusal.Outcome {
+        guard let stored = try rows.stored(payment.id), stored.belongs(to: payment.holder) else { return .notFound }
+        if try rows.isRefused(payment.reference, for: payment.id.purchase) { return .refused }
+        guard stored.seen(at: rows.now).state == .expired else { return .notExpired(stored) }
+        if let sale = try rows.reservation(payment.replacement, holder: payment.holder) { return .notExpired(sale) }
+        // Otherwise a clock that is set back would make the hold live again.
+        if stored.state == .held { try expire(stored) }
+        try rows.refuse(payment.reference, for: payment.id.purchase)
+        return .refused
     }
 
     /// Performs a late confirmation: ends the expired hold if necessary, and creates a confirmed reservation in its

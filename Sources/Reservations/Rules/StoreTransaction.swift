@@ -41,6 +41,9 @@ package protocol StoreTransaction: AnyObject {
     /// Writes what ``OrderStore/erase(holder:pseudonym:)`` describes. Returns how many reservations the pseudonym has.
     func rename(holder: String, to pseudonym: String) throws -> Int
 
+    func isRefused(_ payment: String, for purchase: String) throws -> Bool
+    func refuse(_ payment: String, for purchase: String) throws
+
     func request(_ name: RequestName) throws -> RequestRow?
     func write(_ request: RequestRow) throws
     func partition(_ number: Int) throws -> PartitionRow?

@@ -19,11 +19,10 @@ extension ReservationService {
             /// One transaction takes the units again and confirms them as a reservation with a new id. If the units are
             /// taken, the confirmation throws ``ReservationError/Code/outOfStock(_:)`` or
             /// ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)``, and the item's terms can
-            /// refuse it, too. Refund the payment then, or try again later if ``ReservationError/isRetryable`` is
-            /// `true`.
+            /// refuse it, too.
             ///
-            /// The store does not remember a refusal. So record the refund first, and never confirm with a refunded
-            /// payment again: if the units are free by then, the call sells them. See `docs/reservations.md#payments`.
+            /// A later attempt may still succeed, so refund only by the verdict of
+            /// ``ReservationService/applyPayment(_:to:for:)``. See `docs/reservations.md#payments`.
             case rehold
         }
 

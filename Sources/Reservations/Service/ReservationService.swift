@@ -282,9 +282,9 @@ public final class ReservationService: Service, Sendable {
     /// from a repeated call, and both succeed.
     ///
     /// By default, you cannot confirm a hold that has expired. With ``Configuration/LateConfirmation/rehold``, the call
-    /// sells the units anyway if they are still free, and returns a reservation with a new id. The store does not
-    /// remember that it has refused such a late confirmation. So record a refund first, and never confirm with a
-    /// refunded payment again: if the units are free by then, the call sells them.
+    /// sells the units anyway if they are still free, and returns a reservation with a new id.
+    ///
+    /// An error of this call does not tell you whether to refund. For payments, use ``applyPayment(_:to:for:)``.
     ///
     /// - Parameters:
     ///   - id: the id of the hold.
@@ -293,18 +293,15 @@ public final class ReservationService: Service, Sendable {
     /// - Returns: the reservation in its current state. That is `confirmed`, unless you repeat the call after the state
     ///   has changed.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
-    ///   - ``ReservationError/Code/alreadyConfirmed(at:)`` if another payment has confirmed the reservation. Refund the
-    ///     new payment.
-    ///   - ``ReservationError/Code/holdExpired(at:)`` if the hold has expired. Refund the payment.
+    ///   - ``ReservationError/Code/alreadyConfirmed(at:)`` if another key, or a call without one, has confirmed it.
+    ///   - ``ReservationError/Code/holdExpired(at:)`` if the hold has expired.
     ///   - ``ReservationError/Code/alreadyCancelled(at:)``, ``ReservationError/Code/alreadyReturned(at:)`` or
-    ///     ``ReservationError/Code/alreadyChanged(to:)`` if the reservation was cancelled, returned or replaced. Refund
-    ///     the payment.
+    ///     ``ReservationError/Code/alreadyChanged(to:)`` if the reservation was cancelled, returned or replaced.
     ///   - ``ReservationError/Code/outOfStock(_:)`` or
     ///     ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)`` if the units of a late confirmation
-    ///     are taken. Refund the payment, or try again later if ``ReservationError/isRetryable`` is `true`.
+    ///     are taken.
     ///   - ``ReservationError/Code/itemClosed(_:)``, ``ReservationError/Code/itemNotOpen(_:opensAt:)`` or
-    ///     ``ReservationError/Code/buyerLimit(item:limit:current:)`` if an item's terms refuse a late confirmation. The
-    ///     same advice applies.
+    ///     ``ReservationError/Code/buyerLimit(item:limit:current:)`` if an item's terms refuse a late confirmation.
     ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid.
@@ -313,6 +310,49 @@ public final class ReservationService: Service, Sendable {
         _ id: ReservationID, for holder: String, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
         try await resolve(.confirm, id, holder: holder, key: key)
+    }
+
+    /// Applies a payment to a hold, and tells you what to do with the money.
+    ///
+    /// Call it for each message from your payment provider, and for each hold that the payment covers. You can repeat it
+    /// at any time. A refusal is final: no process can then sell this hold for this payment, even with `confirm`.
+    /// The store must conform to ``PaymentStore``. See `docs/reservations.md#payments`.
+    ///
+    /// - Parameters:
+    ///   - payment: the payment's id, which becomes the sale's ``Reservation/reference``.
+    ///   - id: the id of the hold.
+    ///   - holder: the buyer who owns the hold.
+    /// - Returns: the verdict on this payment and this hold.
+    /// - Throws: an error if there is no verdict yet. **Never refund then**, but ask again later. Besides the common errors
+    ///   that ``ReservationService`` lists, it can be one of these:
+    ///   - ``ReservationError/Code/outOfStock(_:)`` or ``ReservationError/Code/itemNotOpen(_:opensAt:)`` if a late payment
+    ///     may still get its units or seats. ``ReservationError/retryAfter`` says when to ask again.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no such reservation, for example after a restore.
+    ///   - ``ReservationError/Code/idempotencyInProgress`` if another call for this payment is still running.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the payment's id is invalid.
+    public func applyPayment(_ payment: String, to id: ReservationID, for holder: String) async throws(ReservationError)
+        -> PaymentVerdict
+    {
+        try limits.check(holder: holder, key: payment)
+        let judge: PaymentJudge = PaymentJudge(
+            caller: caller, resolver: resolver, payment: PaymentRefusal(reference: payment, id: id, holder: holder))
+        return try await caller.withDeadline("confirm") { () async throws(ReservationError) in try await judge.verdict()
+        }
+    }
+
+    /// Returns what a buyer has bought under a reservation and still has, after any exchanges and partial returns.
+    ///
+    /// - Parameters:
+    ///   - id: the id of any reservation of the order.
+    ///   - holder: the buyer who owns it.
+    /// - Returns: the order's confirmed reservation, or `nil` if the order was not sold or has been returned.
+    /// - Throws: the same errors as ``status(_:for:)``.
+    public func currentSale(of id: ReservationID, for holder: String) async throws(ReservationError) -> Reservation? {
+        try limits.check(holder: holder, key: nil)
+        return try await caller.withDeadline("status") { [resolver] () async throws(ReservationError) in
+            let latest: Reservation = try await resolver.latest(after: resolver.existing(id, holder: holder))
+            return latest.state == .confirmed ? latest : nil
+        }
     }
 
     /// Cancels a hold and frees its units.

@@ -29,13 +29,22 @@ final class Resolver: Sendable {
         return found
     }
 
+    /// Follows changes, exchanges and partial returns to the order's last reservation.
+    func latest(after reservation: Reservation) async throws(ReservationError) -> Reservation {
+        var latest: Reservation = reservation
+        while let next = latest.replacedBy { latest = try await existing(next, holder: nil) }
+        return latest
+    }
+
+    /// With `countsSeats`, taken seats are reported as `outOfStock`, which says whether and when they may come free.
     func resolve(
-        _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String
+        _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String,
+        countsSeats: Bool = false
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
         return try await decide(
             kind.rawValue, on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil,
-            onlyRepeating: nil
+            countsSeats: countsSeats, onlyRepeating: nil
         ) { id, grouping in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
@@ -61,7 +70,7 @@ final class Resolver: Sendable {
 
     private func decide(
         _ operation: String, on id: ReservationID, seats: [Bucket], hasKey: Bool, payment: String? = nil,
-        onlyRepeating request: RequestName?,
+        countsSeats: Bool = false, onlyRepeating request: RequestName?,
         _ attempt: (ReservationID, Grouping) async -> GroupedAttempt<ResolutionBatcher.Answer>
     ) async throws(ReservationError) -> Reservation {
         let start = ContinuousClock.now
@@ -120,7 +129,7 @@ final class Resolver: Sendable {
                 attempts: attempts)
         case .short(let shortages):
             let others = seats.isEmpty ? [] : await alternatives.find(for: shortages, asked: seats)
-            throw .shortage(shortages, alternatives: others, attempts: attempts)
+            throw .shortage(shortages, alternatives: others, countsSeats: countsSeats, attempts: attempts)
         case .notFound: throw .notFound(attempts: attempts)
         case .key(let problem): throw .keyProblem(problem, attempts: attempts)
         }

@@ -5,7 +5,7 @@ package enum SchemaSource {
     /// Add new steps at the end, and never change an existing one. The first step creates ``firstVersion``.
     package static let steps = [
         redis_locks_postgresql_schema_6, redis_locks_postgresql_schema_7, redis_locks_postgresql_schema_8,
-        redis_locks_postgresql_schema_9,
+        redis_locks_postgresql_schema_9, redis_locks_postgresql_schema_10,
     ].map(text)
 
     /// The tables that the steps after this version lock against all other use, in the order in which a claim locks them.
@@ -29,10 +29,10 @@ package enum SchemaSource {
     /// Raise the revision with every new step and every change to a function's code. Older programs keep calling
     /// the functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
     /// because a call that is running during the migration may still need it.
-    package static let revision = 11
+    package static let revision = 12
 
     /// Each version's first revision, which tells the version of a schema without rows. Add one with each step.
-    static let firstRevisions: KeyValuePairs<Int, Int> = [7: 3, 8: 6, 9: 9]
+    static let firstRevisions: KeyValuePairs<Int, Int> = [7: 3, 8: 6, 9: 9, 10: 12]
 
     static let tables: [String] = ["schema_version"] + names(after: #/CREATE TABLE (\w+)/#, upTo: latestVersion)
 
@@ -57,6 +57,7 @@ package enum SchemaSource {
         redis_locks_postgresql_audit, redis_locks_postgresql_queue, redis_locks_postgresql_decide,
         redis_locks_postgresql_inventory, redis_locks_postgresql_orders, redis_locks_postgresql_erase,
         redis_locks_postgresql_seats, redis_locks_postgresql_row_locks, redis_locks_postgresql_interface,
+        redis_locks_postgresql_payments,
     ].map(text)
 
     /// What a migration runs, in this order. A part with a version is for schemas below that version, and the others are for all.

@@ -102,7 +102,7 @@ BEGIN
         UPDATE reservation SET state = target, resolved_at = moment, reference = coalesce(reference, payment) WHERE id = p_id;
         PERFORM settle(ARRAY[p_id], locked.buckets, locked.quantities, p_kind, ARRAY[p_actor]);
         outcome := 'done';
-    ELSIF p_kind = 'confirm' AND was = 'expired' AND p_replacement IS NOT NULL THEN
+    ELSIF p_kind = 'confirm' AND was = 'expired' AND p_replacement IS NOT NULL AND NOT is_refused_payment(p_id, payment) THEN
         SELECT r.outcome, r.answer INTO outcome, answer
         FROM replace_expired(row_found, locked.buckets, locked.quantities, p_replacement, p_actor, moment) r;
         found_id := p_replacement;

@@ -21,6 +21,11 @@ func answer(_ words: [String], _ store: any QueueingReservationStore) async thro
         let (service, holder) = (try ReservationService(store: store, configuration: configuration), words[1])
         let hold = try await service.reserve([Line(.counted("shirt"))], for: holder, key: "\(UUID())")
         return try await service.confirm(hold.id, for: holder, key: "payment of \(holder)").state.rawValue
+    case "late":
+        var configuration = ReservationService.Configuration()
+        configuration.lateConfirmation = .rehold
+        let service = try ReservationService(store: store, configuration: configuration)
+        return try await service.confirm(ReservationID(words[1]) ?? .make(), for: "dan", key: words[2]).state.rawValue
     case "rush":
         let service = try ReservationService(store: store)
         let sold = try await withThrowingTaskGroup(of: Int.self) { group in

@@ -108,11 +108,6 @@ struct FrozenProcessTests {
         await #expect(throws: Never.self) { try await withRig(.locked, TroubleChecks.repetitionsTakeNoLock) }
     }
 
-    @Test("A sale that a frozen process makes after its payment was refunded can be found and returned")
-    func refundedPayment() async throws {
-        await #expect(throws: Never.self) { try await withRig(.atomic, TroubleChecks.refundedPaymentIsNoticed) }
-    }
-
     private func freeze(_ reactor: Reactor, until thaw: DispatchSemaphore) async {
         await withCheckedContinuation { frozen in
             reactor.execute {

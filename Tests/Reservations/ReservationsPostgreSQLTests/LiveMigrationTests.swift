@@ -7,10 +7,16 @@ import Testing
 
 @Suite("Migrations of a database that is in use", .serialized, .timeLimit(.minutes(5)))
 struct LiveMigrationTests {
-    private static let backToSchema8 = [
-        "DROP VIEW reservation_stock, reservation_status, reservation_contents", "DROP TABLE reservation_terms_version",
-        "DELETE FROM schema_version WHERE version = 9",
+    static let backToSchema9 = [
+        "DROP TABLE reservation_refused_payment, reservation_feed_consumer",
+        "DELETE FROM schema_version WHERE version = 10",
     ]
+    private static let backToSchema8 =
+        backToSchema9 + [
+            "DROP VIEW reservation_stock, reservation_status, reservation_contents",
+            "DROP TABLE reservation_terms_version",
+            "DELETE FROM schema_version WHERE version = 9",
+        ]
     private static let backToSchema6 =
         backToSchema8 + [
             "ALTER TABLE reservation DROP reference, DROP replaces, DROP replaced_by, DROP is_exchange",
@@ -66,7 +72,7 @@ struct LiveMigrationTests {
                 } else {
                     try await store.migrate()
                 }
-                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "9")
+                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "10")
                 #expect(try await value(Self.validIndexes, in: store) == "2")
             }
         }
@@ -96,7 +102,7 @@ struct LiveMigrationTests {
                 return migration
             }
             try await migration.value
-            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "9")
+            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "10")
         }
     }
 

@@ -19,10 +19,11 @@ struct UpgradeTests {
                 digests.dropLast() == [
                     "836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02",
                     "0aa04bd29e2113f5c846380fddd5b7bb", "0a7721c942cad0bfa06cf2fc23ceb23e",
+                    "58430e38d9b0cd7b1ba46b995155f445",
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (11, "60c71d478d0124185bdb9e98da650d5b"),
+                (SchemaSource.revision, digests.last) == (12, "df34e8bc79d00d9ad79871c0d51e8478"),
                 "Update the digest here. Unless only comments have changed, also raise the revision.")
         }
     }

@@ -7,9 +7,4 @@ struct FrozenProcessTests {
     func repetitions() async throws {
         await #expect(throws: Never.self) { try await withRig(.locked, TroubleChecks.repetitionsTakeNoLock) }
     }
-
-    @Test("A sale that a frozen process makes after its payment was refunded can be found and returned")
-    func refundedPayment() async throws {
-        await #expect(throws: Never.self) { try await withRig(.atomic, TroubleChecks.refundedPaymentIsNoticed) }
-    }
 }

@@ -10,6 +10,7 @@ import Testing
 @Suite("Migrations of a SQLite file that is in use", .timeLimit(.minutes(5)))
 struct LiveMigrationTests {
     private static let backToSchema6 = """
+        DROP TRIGGER reservation_keeps_to_refusals; DROP TABLE reservation_refused_payment; DROP TABLE reservation_feed_consumer;
         DROP TRIGGER reservation_item_added; DROP TRIGGER reservation_item_changed; DROP TABLE reservation_terms_version;
         DROP TRIGGER reservation_keeps_to_window; DROP TABLE reservation_seat; DROP TABLE reservation_layout;
         ALTER TABLE reservation DROP is_exchange; ALTER TABLE reservation_item DROP opens_at;
@@ -60,7 +61,7 @@ struct LiveMigrationTests {
             #expect(
                 try await harness.sqlite.withDatabase {
                     try Int.fetchOne($0, sql: "SELECT version FROM reservation_schema")
-                } == 9)
+                } == 10)
         }
     }
 }

@@ -1,5 +1,7 @@
 import Metrics
 import MetricsTestKit
+import RedisLocksTesting
+import TestSupport
 import Testing
 
 @testable import Reservations
@@ -14,6 +16,15 @@ struct ReleasedReservationTests {
                 try await rig.store.stock(.counted("shirt"), 1)
                 // Reserve without the line, because a line does not count attempts.
                 _ = try await ReservationService(store: rig.store).reserve([Line(.counted("shirt"))], for: "ann")
+                try await LockTestBed.with { bed in
+                    let feed = try ReservationService(store: rig.store).feed
+                    async let _ = feed.consumer("mail", locks: bed.locks, from: .beginning) { _ in
+                        throw CancellationError()
+                    }.run()
+                    try await waitUntil("the consumer has failed") {
+                        made.counters.contains { $0.dimensions.first?.0 == "consumer" }
+                    }
+                }
             }
             // This counter is normally created only when a lock is unavailable.
             _ = ReservationMetrics().fallbacks(of: "locked")

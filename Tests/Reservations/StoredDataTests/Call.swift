@@ -22,6 +22,8 @@ enum Call: Codable {
     case best(item: String, count: Int, holder: String, key: String)
     case exchange(id: ReservationID, lines: [Line], holder: String, key: String)
     case seating(item: String)
+    case payment(id: ReservationID, holder: String, payment: String)
+    case consumer(name: String)
 
     /// Formats the result field by field, without `Codable` or reflection, so that types may gain fields.
     func answer(in shop: Shop) async throws -> [String] {
@@ -72,6 +74,17 @@ enum Call: Codable {
                     "opens \(text($0.terms.window.opensAt)) closes \(text($0.terms.window.closesAt))"
                 }
                 + service.feed.page().events.filter(\.isExchange).map { "exchange \($0.reservation.id)" }
+        case .payment(let id, let holder, let payment):
+            switch try await service.applyPayment(payment, to: id, for: holder) {
+            case .sold(let sale): text(sale)
+            case .returned: ["returned since"]
+            case .refused(let reason): ["payment refused: \(reason.rawValue)"]
+            case .alreadySold(let sale): ["already sold"] + text(sale)
+            }
+        case .consumer(let name):
+            try await (shop.store as? any ConsumerStore)?.position(ofConsumer: name).map {
+                ["\($0.bookmark) token \($0.token)"]
+            } ?? []
         case .links:
             try await service.orders.find().reservations.map {
                 "\($0.id) reference \($0.reference ?? "-") replaces \(text($0.replaces)) replaced by \(text($0.replacedBy))"

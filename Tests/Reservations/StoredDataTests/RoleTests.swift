@@ -49,10 +49,12 @@ struct RoleTests {
 
     private func expectSelling(_ service: ReservationService) async throws -> Reservation {
         let hold = try await service.reserve(shirt + shirt, for: "ann", key: "1")
+        let cancelled = try await service.cancel(service.reserve(shirt, for: "bob", key: "k").id, for: "bob")
         let calls: [() async throws -> Any] = [
             { try await service.orders.change(hold.id, to: shirt, for: "ann", key: "k") },
             { try await service.orders.find() }, { try await service.feed.page() },
             { try await service.inventory.items() },
+            { try await service.applyPayment("p", to: cancelled.id, for: "bob") },
         ]
         for call in calls {
             let error = await #expect(throws: ReservationError.self) { _ = try await call() }
@@ -63,6 +65,8 @@ struct RoleTests {
     }
 
     private func expectEverything(_ service: ReservationService, _ sale: Reservation) async throws {
+        let late = try #require(try await service.orders.find(ReservationQuery(holder: "swept")).reservations.first)
+        #expect(try await service.applyPayment("p", to: late.id, for: "swept") == .refused(.expired))
         let item = Writer.shirt.item
         try await service.inventory.set(
             [StockLevel(.counted("new"), capacity: 1)], terms: [ItemTerms(item, limitPerBuyer: 2)], actor: "clerk")

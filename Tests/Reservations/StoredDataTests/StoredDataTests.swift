@@ -212,6 +212,9 @@ struct StoredDataTests {
         let events = try await service.feed.page(limit: 1_000).events
         for sale in sales {
             #expect(try await service.confirm(sale.id, for: sale.holder, key: "결제") == sale)
+            #expect(
+                try await service.applyPayment("결제", to: sale.id, for: sale.holder)
+                    == (sale.state == .returned ? .returned : .sold(sale)))
             #expect(events.count { $0.kind == .confirmed && $0.reservation == sale } == 1)
         }
         #expect(try await service.audit().orderFindings == [])

@@ -81,9 +81,17 @@ struct Writer {
     private mutating func sell() async throws {
         let shirt = [Line(Self.shirt)]
         _ = try await hold(shirt + [Line(Self.seats[1])], "swept", milliseconds: 10_000)
+        let refunded = try await hold(shirt, "refunded", milliseconds: 10_000)
         let late = try await hold(shirt, "late", milliseconds: 10_000)
         try await database.setClock(to: 60)
         try await make(.confirm(id: late, holder: "late", key: "결제"))
+        // Only the stored refusal keeps the repetition, which has `rehold`, from selling the shirt.
+        _ = try await ReservationService(store: shop.store).applyPayment("환불", to: refunded, for: "refunded")
+        repeatable.append(.payment(id: refunded, holder: "refunded", payment: "환불"))
+        let position = ConsumerPosition(bookmark: try await shop.service.feed.page().bookmark, token: Self.fence)
+        _ = try await (shop.store as? any ConsumerStore)?.save(
+            position, ofConsumer: "영수증", replacing: nil, requiring: nil)
+        reads.append(.consumer(name: "영수증"))
         try await shop.service.sweep()
         // This hold has expired by the end, but is not swept.
         _ = try await hold(shirt, "overdue", milliseconds: 10_000)

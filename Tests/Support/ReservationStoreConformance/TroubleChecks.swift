@@ -19,23 +19,4 @@ package enum TroubleChecks {
         try same(reused, .idempotencyKeyReused, "Another request with a used key")
         try await lease?.release()
     }
-
-    /// The manual's recipe relies on the feed and on `status` to show the sale.
-    package static func refundedPaymentIsNoticed(_ rig: Rig) async throws {
-        let shop = try ShopChecker(rig)
-        let seat = Line(try await shop.seats(1)[0])
-        let hold = try await shop.hold(seat)
-        try await shop.outlive(hold)
-        let rival = try await shop.buy(seat, by: "bob")
-        try check(
-            try await refusalCode { try await shop.confirm(hold, key: "refunded") } != nil, "The seat was sold twice.")
-        _ = try await shop.service.giveBack(rival.id, for: "bob")
-        let sale = try await shop.confirm(hold, key: "refunded")
-        try same(sale.reference, "refunded", "The payment")
-        try same(sale.replaces, hold.id, "The hold that it replaces")
-        try same(try await shop.service.status(hold.id, for: "ann"), sale, "The hold's status")
-        let events = try await shop.service.feed.page(after: "0").events
-        try same(events.last { $0.kind == .confirmed }?.reservation, sale, "The last sale in the feed")
-        try same(try await shop.service.giveBack(sale.id, for: sale.holder).state, .returned, "The sale")
-    }
 }

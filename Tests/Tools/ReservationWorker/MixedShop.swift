@@ -104,6 +104,7 @@ struct MixedShop {
         _ = try await service.orders.giveBack(shirt, of: service.confirm(cart.id, for: "cid").id, for: "cid", key: "k")
         try expect("buy cid atomic", "confirmed")
         try await sellSeveralItems()
+        try await refusePayment()
         try expect("audit", "[]")
         try check(try await store.audit(grace: .zero).isClean, "The audit has findings.")
         await store.close()
@@ -144,6 +145,19 @@ struct MixedShop {
         try same(try await store.states(of: extras).map(\.sold), [540, 360, 180], "Sold extras")
         let batches = Dictionary(grouping: sales, by: \.createdAt).values
         try check(batches.contains { Set($0.map(\.lines)).count > 1 }, "No batch had several items.")
+    }
+
+    private func refusePayment() async throws {
+        let claim = Claim(
+            id: .make(), holder: "dan", cart: Cart(trusted: shirt), ttl: .milliseconds(1), totalHold: .seconds(1),
+            maximumLiveHolds: nil, request: nil)
+        _ = try await store.claim(claim, by: .atomic)
+        try await waitUntil("the hold has expired") { try await service.status(claim.id, for: "dan").state == .expired }
+        try same(try await service.applyPayment("환불", to: claim.id, for: "dan"), .refused(.expired), "The verdict")
+        try expect("late \(claim.id) 환불", store is SQLiteReservationStore ? "failed" : "hold-expired")
+        try expect("late \(claim.id) second", "confirmed")
+        let sale = try await service.status(claim.id, for: "dan")
+        try same(try await service.applyPayment("second", to: claim.id, for: "dan"), .sold(sale), "The verdict")
     }
 
     private func serveInLine(_ holder: String) async throws {

@@ -21,6 +21,9 @@ case "hostile-environment" where arguments.count == 2:
 case "torture-buyer":
     Parent.follow()
     try await Buyer(arguments.dropFirst()).run()
+case "consumer":
+    Parent.follow()
+    try await ConsumerProcess.run(Options(arguments.dropFirst()))
 case "line-owner":
     Parent.follow()
     try await LineOwner.run(arguments.dropFirst())
@@ -38,7 +41,7 @@ default:
         usage: reservation-worker torture [--store postgresql|sqlite] [--line yes] [--seconds N] [--workers N]
                    [--mutant fence|failing|forgetful|twice]
                reservation-worker line-steps [--store postgresql|sqlite]
-               (and what tests start: line-owner, open, hang, buy, hostile-environment, torture-buyer, mixed-shop)
+               (and what tests start: consumer, line-owner, open, hang, buy, hostile-environment, torture-buyer, mixed-shop)
         """)
     exit(64)
 }

@@ -15,24 +15,7 @@ struct RecipeTests {
 
     @Test("Each copy of a recipe has the same code as its page")
     func copies() throws {
-        let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-        let read = { try String(contentsOf: folder.appendingPathComponent($0), encoding: .utf8) }
-        // The tests supply the client.
-        let code = { (text: String) in
-            text.split(separator: "\n").filter { !$0.hasPrefix("let locks = try RedisLocks(") }
-                .map { $0.components(separatedBy: "// ")[0] }.joined().filter { !$0.isWhitespace }
-        }
-        let copies = try (read("GuideRecipes.swift") + read("ReferenceRecipes.swift"))
-            .components(separatedBy: "// begin: ").dropFirst()
-        #expect(copies.count > Recipe.all.count)
-        for copy in copies {
-            let page = copy.prefix { !$0.isNewline }
-            let text = copy.dropFirst(page.count).components(separatedBy: "// end")[0]
-            let blocks = try read("../../../../\(page)").replacingOccurrences(of: "///", with: "")
-                .components(separatedBy: "```swift").dropFirst().map { $0.components(separatedBy: "```")[0] }
-            let isOnPage = blocks.contains { code($0) == code(text) }
-            #expect(isOnPage, "\(page) has no such recipe: \(text)")
-        }
+        #expect(try RecipeCopies.expectCurrent(in: "GuideRecipes.swift", "ReferenceRecipes.swift") > Recipe.all.count)
     }
 
     @Test("A recipe writes once after a restart of 3 s, unless its own wait is shorter", arguments: Recipe.all)

@@ -6,7 +6,8 @@ extension StoreConformance {
     package static var shopChecks: [ConformanceCheck] {
         ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
             + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all + ExchangeChecks.all
-            + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all + TotalsChecks.all
+            + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all + TotalsChecks.all + PaymentChecks.all
+            + ConsumerChecks.all
     }
 
     /// The checks of the best seats and of windows of sale that must pass under each strategy.
@@ -60,6 +61,10 @@ package struct ShopChecker: Sendable {
     @discardableResult
     package func confirm(_ hold: Reservation, key: String = "payment") async throws -> Reservation {
         try await service.confirm(hold.id, for: hold.holder, key: key)
+    }
+
+    package func pay(_ hold: Reservation, with payment: String = "payment") async throws -> PaymentVerdict {
+        try await service.applyPayment(payment, to: hold.id, for: hold.holder)
     }
 
     @discardableResult

@@ -27,6 +27,8 @@ struct Replay {
         let reservation = event.reservation
         switch event.kind {
         case .held: move(reservation, from: nil, to: .held)
+        case .confirmed where reservation.replaces.flatMap({ known[$0] })?.state == .expired:
+            move(reservation, from: nil, to: .confirmed)
         case .confirmed: move(reservation, from: .held, to: .confirmed)
         case .cancelled: move(reservation, from: .held, to: .cancelled)
         case .expired: move(reservation, from: .held, to: .expired)

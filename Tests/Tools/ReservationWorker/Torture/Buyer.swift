@@ -13,6 +13,7 @@ import TestSupport
 /// held HOLDER ID             the hold is then confirmed, cancelled or left to expire
 /// confirmed HOLDER ID
 /// cancelled HOLDER ID
+/// refunded HOLDER ID         the only payment for this hold was refused
 /// refused HOLDER CODE        a final refusal
 /// retry CODE                 a retryable error, after which the request was repeated
 /// decided LINE TOKEN FROM    it has decided a batch of a waiting line, read from position FROM
@@ -32,6 +33,7 @@ struct Buyer {
     private let store: any ReservationStore
     private let service: ReservationService
     private let desk: LibraryDesk
+    private let payer: LatePayer
     private let line: LineProcess?
 
     init(_ arguments: ArraySlice<String>) async throws {
@@ -45,6 +47,7 @@ struct Buyer {
                 mutant: options["mutant"].flatMap(Torture.Mutant.init))
             (store, service, line) = (process.store, process.service, process)
             desk = try LibraryDesk(store: process.store.queueing, strategy: .queued(process.line))
+            payer = try LatePayer(store: process.store.queueing)
             return
         }
         line = nil
@@ -56,6 +59,7 @@ struct Buyer {
         configuration.strategy = try Self.strategy(options)
         service = try ReservationService(store: store, configuration: configuration)
         desk = try LibraryDesk(store: inner, strategy: configuration.strategy)
+        payer = try LatePayer(store: inner)
     }
 
     private static func store(at place: String) async throws -> any BatchingStore {
@@ -83,7 +87,7 @@ struct Buyer {
         }
     }
 
-    /// Runs enough concurrent buyers to form batches, one regular, and parties that ask for the best seats.
+    /// Runs enough concurrent buyers to form batches, one regular, late payers, and parties that ask for the best seats.
     func run() async throws {
         guard let line else { return await buy(lanes: 8) }
         try await line.running { await buy(lanes: 8) }
@@ -92,6 +96,7 @@ struct Buyer {
     private func buy(lanes: Int) async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await order() }
+            for lane in 0..<4 { group.addTask { await payer.run(lane: lane) } }
             if line == nil { group.addTask { await seatParties() } }
             for lane in 0..<lanes {
                 group.addTask {

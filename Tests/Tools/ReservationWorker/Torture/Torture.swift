@@ -190,7 +190,9 @@ struct Torture {
         guard elapsed > .seconds(seconds) else { return true }
         guard elapsed < .seconds(seconds + (mutant == nil ? 60 : 180)) else { return false }
         switch mutant {
-        case nil: return book.all.stale == 0 || lacksBatches || lacksParties || !book.all.receipts.missing.isEmpty
+        case nil:
+            return book.all.stale == 0 || lacksBatches || lacksParties || book.all.refunded.isEmpty
+                || !book.all.receipts.missing.isEmpty
         // A single finding may be due to a report of a rewind that has not arrived yet.
         case .fence where isLine: return book.all.linesBroken.count < 2
         case .fence: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).fencesBroken.isEmpty
@@ -222,7 +224,7 @@ struct Torture {
         }
         say("seconds \(seconds), processes \(workers), deeds: \(list(book.deeds))")
         say(
-            "purchases \(book.asked.count), held \(book.held.count), ended \(book.ended.count), sold units \(verdict.sold), ledger \(verdict.entries)"
+            "purchases \(book.asked.count), held \(book.held.count), ended \(book.ended.count), refunded \(book.refunded.count), sold units \(verdict.sold), ledger \(verdict.entries)"
         )
         say("batches: \(list(book.groupCommits))")
         say("refused: \(list(book.refused))")
@@ -237,7 +239,7 @@ struct Torture {
                 + "writes past a greater token \(verdict.fencesBroken.count), stale fences refused \(book.stale)")
         let isWell =
             verdict.isClean && book.broken.isEmpty && book.linesBroken.isEmpty && book.deadlocks == 0 && book.stale > 0
-            && !book.held.isEmpty && orderFlaws.isEmpty && !lacksBatches && !lacksParties
+            && !book.held.isEmpty && orderFlaws.isEmpty && !lacksBatches && !lacksParties && !book.refunded.isEmpty
         return isWell
     }
 }

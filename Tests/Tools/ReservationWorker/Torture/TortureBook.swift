@@ -8,6 +8,7 @@ final class TortureBook: Sendable {
     struct Contents {
         var held: [(holder: String, id: ReservationID)] = []
         var ended: [(id: ReservationID, state: Reservation.State)] = []
+        var refunded: [ReservationID: String] = [:]
         var asked: Set<String> = []
         var refused: [String: Int] = [:]
         var retries: [String: Int] = [:]
@@ -58,6 +59,7 @@ final class TortureBook: Sendable {
             case ("held", 3): if let id = ReservationID(words[2]) { contents.held.append((words[1], id)) }
             case ("confirmed", 3): if let id = ReservationID(words[2]) { contents.ended.append((id, .confirmed)) }
             case ("cancelled", 3): if let id = ReservationID(words[2]) { contents.ended.append((id, .cancelled)) }
+            case ("refunded", 3): if let id = ReservationID(words[2]) { contents.refunded[id] = words[1] }
             case ("refused", 3):
                 let code = String(words[2].prefix { $0 != " " })
                 contents.refused[code, default: 0] += 1
@@ -112,6 +114,10 @@ struct TortureVerdict {
                 verdict.lost.append("\(id), acknowledged as \(state), is \(found.map { "\($0)" } ?? "gone")")
             }
         }
+        for (id, holder) in book.refunded
+        where try await ReservationService(store: store).currentSale(of: id, for: holder) != nil {
+            verdict.oversold.append("\(id) is sold for a payment that was refused")
+        }
         for state in try await store.states(of: (0..<items).map { .counted("item \($0)") }) {
             verdict.sold += state.sold
             if state.held + state.sold > state.capacity || state.held < 0 || state.sold < 0 {
@@ -140,8 +146,8 @@ struct TortureVerdict {
                 taken[entry.bucket, default: 0] += entry.heldDelta + entry.soldDelta
                 capacities[entry.bucket, default: 0] += entry.capacityDelta
                 guard entry.kind == .hold, let id = entry.reservation else { continue }
-                // Regulars have many reservations, so their receipts are checked instead.
-                if ![Regular.prefix, "operator"].contains(where: entry.actor.hasPrefix) {
+                // Regulars have many reservations, so their receipts are checked instead. A late sale is a second one, too.
+                if ![Regular.prefix, LatePayer.prefix, "operator"].contains(where: entry.actor.hasPrefix) {
                     reservations[entry.actor, default: []].insert(id)
                 }
                 guard entry.fence > 0 else { continue }

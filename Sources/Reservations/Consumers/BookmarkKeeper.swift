@@ -1,0 +1,62 @@
+import Logging
+
+/// Loads and saves one consumer's position in the store.
+struct BookmarkKeeper: Sendable {
+    let feed: EventFeed
+    let store: any ConsumerStore
+    let name: String
+    let start: EventFeed.Consumer.Start
+    let logger: Logger
+
+    private var caller: StoreCaller { feed.service.caller }
+
+    /// Returns the stored position. If there is none, it first stores the consumer's start.
+    func load() async throws(ReservationError) -> ConsumerPosition {
+        if let position = try await read() { return position }
+        let first: ConsumerPosition = ConsumerPosition(bookmark: try await firstBookmark(), token: 0)
+        if try await save(first, replacing: nil) {
+            logger.notice("A new consumer of the feed begins", metadata: ["bookmark": "\(first.bookmark)"])
+        }
+        guard let position = try await read() else { throw Self.unsaved }
+        return position
+    }
+
+    /// Returns `false` if the store has another bookmark or a greater token, or has lost the new bookmark's entry.
+    func save(_ position: ConsumerPosition, replacing previous: String?) async throws(ReservationError) -> Bool {
+        try await caller.query("consume", isTraced: false) { () async throws(StoreError) in
+            guard let bookmark = Bookmark(position.bookmark) else { return false }
+            var entry: LedgerEntry? = try await store.ledger(ofItem: nil, after: bookmark.sequence - 1, limit: 1).first
+            if entry.map(Bookmark.init) != bookmark {
+                // A plain cursor has no entry, nor has an event of a store that numbers them apart from its ledger.
+                guard try await bookmark.isValid(in: store) else { return false }
+                entry = nil
+            }
+            return try await store.save(position, ofConsumer: name, replacing: previous, requiring: entry)
+        }
+    }
+
+    static let unsaved: ReservationError = ReservationError(
+        .busy,
+        "The store did not accept the consumer's bookmark. If that lasts, a policy hides its row, or it was restored apart "
+            + "from the ledger: correct its row in reservation_feed_consumer, or give the consumer a new name.")
+
+    private func read() async throws(ReservationError) -> ConsumerPosition? {
+        try await caller.query("consume", isTraced: false) { () async throws(StoreError) in
+            try await store.position(ofConsumer: name)
+        }
+    }
+
+    private func firstBookmark() async throws(ReservationError) -> String {
+        switch start {
+        case .beginning: return "0"
+        case .bookmark(let text):
+            // This throws if the bookmark belongs to another store.
+            _ = try await feed.page(after: text, limit: 1)
+            return text
+        case .now:
+            return try await caller.query("consume", isLimited: false) { () async throws(StoreError) in
+                "\(try await store.currentCursor())"
+            }
+        }
+    }
+}

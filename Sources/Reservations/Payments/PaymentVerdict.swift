@@ -1,0 +1,24 @@
+/// What to do with one payment for one hold. See ``ReservationService/applyPayment(_:to:for:)``.
+public enum PaymentVerdict: Sendable, Hashable {
+    /// This payment has bought the hold. The value is what the buyer has now, after any exchanges and partial returns.
+    case sold(Reservation)
+    /// This payment has bought the hold, and everything has been returned since. Do nothing.
+    case returned
+    /// This payment will never buy the hold. Refund the price of this hold, once.
+    case refused(Reason)
+    /// Something else has confirmed the hold. The value is that sale as it is now, even if it has been returned.
+    ///
+    /// Refund only if you know its ``Reservation/reference`` as another payment. Otherwise let a person decide, because
+    /// staff may have confirmed the hold for this very payment.
+    case alreadySold(Reservation)
+
+    /// Why a payment is refused. New cases may come, so always include a `default` in a `switch`.
+    public enum Reason: String, Sendable, Hashable {
+        /// The hold has expired, and was not sold late.
+        case expired
+        /// The hold was cancelled.
+        case cancelled
+        /// The hold was replaced by one with other lines, which has another price.
+        case changed
+    }
+}

@@ -1,0 +1,95 @@
+import RedisLocks
+import Reservations
+import Synchronization
+
+/// Copies of the recipes in the guides on reservations, as one process runs them.
+struct ShopRecipes: Sendable {
+    struct BadAddress: Error {}
+    struct ProviderIsDown: Error {}
+
+    /// The payment provider and the mail server, which refuse the first attempt of each request.
+    final class Providers: Sendable {
+        private let attempts = Mutex<[String: Int]>([:])
+
+        var done: [String] { attempts.withLock { $0.filter { $0.value > 1 }.keys.sorted() } }
+
+        func request(_ work: String) throws {
+            try attempts.withLock {
+                $0[work, default: 0] += 1
+                if $0[work] == 1 { throw ProviderIsDown() }
+            }
+        }
+    }
+
+    let service: ReservationService
+    let locks: RedisLocks
+    let providers: Providers
+    let screen = Notebook()
+    let buyer = "ann"
+
+    // begin: docs/reservations.md
+    func paid(_ payment: String, for holds: [ReservationID]) async throws {
+        var failure: (any Error)?
+        for hold in holds {
+            do {
+                switch try await service.applyPayment(payment, to: hold, for: buyer) {
+                case .sold, .returned: break
+                case .refused: try await refundOnce(payment, priceOf: hold)
+                case .alreadySold(let sale): try await askStaff(payment, sale.reference)
+                }
+            } catch {
+                failure = error  // Continue, so that the other holds do not expire meanwhile.
+            }
+        }
+        if let failure { throw failure }
+    }
+    // end
+
+    // begin: docs/waiting-lines.md
+    func queueUp() async throws -> Reservation {
+        switch try await service.submit([Line(.seat("concert", "A12"))], for: buyer, key: "click-1") {
+        case .reserved(let hold): return hold
+        case .queued(let ticket):
+            for await update in ticket.updates {
+                switch update {
+                case .waiting(let standing): show(standing.position, standing.estimate)
+                case .decided(let result): return try result.get()
+                }
+            }
+            // This process is stopping, so the call throws. The request keeps its place.
+            return try await ticket.reservation()
+        }
+    }
+    // end
+
+    func sendReceipts() async throws {
+        // begin: docs/orders.md
+        let receipts = try service.feed.consumer("receipts", locks: locks, from: .now) { event in
+            guard event.kind == .confirmed else { return }
+            let order = event.reservation
+            // The buyer may have exchanged or returned the order since.
+            guard let sale = try await service.currentSale(of: order.id, for: order.holder) else { return }
+            do {
+                try await sendReceipt(for: sale, idempotencyKey: "\(order.id)")
+            } catch is BadAddress {
+                try await setAside(sale)
+            }
+        }
+        try await receipts.run()
+        // end
+    }
+
+    private func show(_ values: Any?...) { screen.write("\(values)") }
+    private func refundOnce(_ payment: String, priceOf hold: ReservationID) async throws {
+        try providers.request("refund \(hold)")
+    }
+    private func askStaff(_ payment: String, _ reference: String?) async throws {
+        try providers.request("ask \(reference ?? "")")
+    }
+    private func setAside(_ sale: Reservation) async throws { try providers.request("aside \(sale.holder)") }
+
+    private func sendReceipt(for sale: Reservation, idempotencyKey: String) async throws {
+        if sale.holder == "typo" { throw BadAddress() }
+        try providers.request("receipt \(sale.holder)")
+    }
+}

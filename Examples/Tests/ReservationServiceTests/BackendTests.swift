@@ -46,6 +46,33 @@ struct BackendTests {
         }
     }
 
+    @Test("Only the backend can apply a payment, and each verdict has the status 200", arguments: StoreKind.allCases)
+    func payment(kind: StoreKind) async throws {
+        try await TestService.with(kind) { _ in
+        } _: { service in
+            func post(_ path: String, _ key: String?, _ posters: Int? = nil) async throws -> TestService.Answer {
+                try await service.backend(.POST, path, for: "ann", key: key, body: posters.map(TestService.posters))
+            }
+            func verdict(_ hold: TestService.Answer, _ key: String) async throws -> String {
+                let answer = try await post(hold.path() + "/payment", key)
+                #expect(answer.status == 200)
+                let sale = answer.json["sale"] as? [String: Any]
+                return [answer.json["verdict"], answer.json["reason"], sale?["reference"]].compactMap { $0 as? String }
+                    .joined(separator: " ")
+            }
+            let old = try await post("/v1/reservations", "1", 1)
+            let hold = try await post(old.path() + "/change", "2", 2)
+            #expect(try await post(hold.path() + "/payment", nil).status == 400)
+            #expect(try await service.send(.POST, hold.path() + "/payment", as: Buyer(), key: "p").status == 403)
+            #expect(try await service.backend(.POST, hold.path() + "/payment", for: "bob", key: "p").status == 404)
+            #expect(try await verdict(old, "p") == "refused changed")
+            #expect(try await verdict(hold, "p") == "sold p")
+            #expect(try await verdict(hold, "q") == "already-sold p")
+            _ = try await post(hold.path() + "/return", nil)
+            #expect(try await verdict(hold, "p") == "returned")
+        }
+    }
+
     @Test("A buyer cannot see or act on others' reservations, and cannot confirm if only the backend may")
     func rights() async throws {
         try await TestService.with {

@@ -248,6 +248,10 @@ private final class Walk {
         var id = ["id": try #require(held.id)]
         try await ask(
             .POST, "/v1/reservations/{id}/confirm", id, token: backend, key: "pay", headers: user, expect: 200)
+        for key in ["pay", "second"] {
+            try await ask(
+                .POST, "/v1/reservations/{id}/payment", id, token: backend, key: key, headers: user, expect: 200)
+        }
         id["id"] = try await ask(
             .POST, "/v1/reservations/{id}/exchange", id, token: backend, key: "2", body: "{\(lines("H1"))}",
             headers: user, expect: 200

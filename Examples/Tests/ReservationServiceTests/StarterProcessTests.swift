@@ -61,7 +61,6 @@ struct StarterProcessTests {
                 let second = try Starter(environment + ["REDIS_URL=\(redis.url)"])
                 defer { second.process.close() }
                 let bob = try await second.sell(to: "bob")
-                // Once bob has a receipt, the bookmark after ann's sale has been saved.
                 try await waitUntil("bob has a receipt") { (first.log + second.log).contains(bob) }
                 try first.process.signal("TERM")
                 #expect(try await first.exitStatus() == 0, "\(first.log)")

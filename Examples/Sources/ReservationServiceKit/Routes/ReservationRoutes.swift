@@ -32,6 +32,7 @@ struct ReservationRoutes {
                 return try await shop.service.confirm(id, for: holder, key: key)
             }
         }
+        router.post("/v1/reservations/{id}/payment") { request, context in try await applyPayment(request, context) }
         router.post("/v1/reservations/{id}/return") { request, context in
             try requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
@@ -95,6 +96,23 @@ struct ReservationRoutes {
                 shop.json(reservation, for: caller), status: .created,
                 headers: [.location: "/v1/reservations/\(reservation.id)"])
         }
+    }
+
+    /// Every verdict has the status 200, so that no error can be mistaken for one.
+    private func applyPayment(_ request: Request, _ context: ShopContext) async throws -> Response {
+        let caller: Caller = try context.requireCaller()
+        guard caller.isBackend else { throw Problem.leftToBackend }
+        try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
+        let id: ReservationID = try context.reservationID
+        let payment: String = try await request.requiredKey.text(for: .confirm(id, holder: caller.holder), in: shop)
+        let members: [(String, JSON)] =
+            switch try await shop.service.applyPayment(payment, to: id, for: caller.holder) {
+            case .sold(let sale): [("verdict", .string("sold")), ("sale", shop.json(sale, for: caller))]
+            case .returned: [("verdict", .string("returned"))]
+            case .refused(let reason): [("verdict", .string("refused")), ("reason", .string(reason.rawValue))]
+            case .alreadySold(let sale): [("verdict", .string("already-sold")), ("sale", shop.json(sale, for: caller))]
+            }
+        return .json(.object(members))
     }
 
     private func change(_ request: Request, _ context: ShopContext) async throws -> Response {

@@ -25,14 +25,23 @@ func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
         return try context.responseEncoder.encode(hold, from: request, context: context)
     }
 
-    // In your server, let only your payment provider call this route, and refund a payment that is refused.
+    // In your server, let only your backend call this route. A provider's webhook needs 200 for every verdict.
     router.post("holds/:id/confirm") { request, context in
         guard let id: ReservationID = ReservationID(try context.parameters.require("id")) else {
             throw HTTPError(.notFound, message: "This is not the id of a reservation.")
         }
         let body: Payment = try await request.decode(as: Payment.self, context: context)
-        let sale: Reservation = try await shop.reservations.confirm(id, for: body.buyer, key: body.payment)
-        return try context.responseEncoder.encode(sale, from: request, context: context)
+        switch try await shop.reservations.applyPayment(body.payment, to: id, for: body.buyer) {
+        case .sold(let sale): return try context.responseEncoder.encode(sale, from: request, context: context)
+        case .returned: return Response(status: .ok)
+        case .refused(let reason):
+            context.logger.notice("Refund a payment", metadata: ["payment": "\(body.payment)", "hold": "\(id)"])
+            throw HTTPError(reason == .expired ? .gone : .conflict, message: "This hold has ended.")
+        case .alreadySold:
+            context.logger.notice(
+                "Let staff check a payment", metadata: ["payment": "\(body.payment)", "hold": "\(id)"])
+            throw HTTPError(.conflict, message: "This hold has already been confirmed.")
+        }
     }
 
     router.get("stock") { request, context in

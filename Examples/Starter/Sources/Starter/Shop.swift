@@ -32,17 +32,10 @@ struct Shop: Sendable {
         }
     }
 
-    /// Only the leader reads the feed. If it crashes before it saves the bookmark, the next leader repeats that sale.
+    /// Every process runs this service, but only one of them handles events at a time.
     func followSales(_ handle: @escaping @Sendable (Reservation) async throws -> Void) throws -> some Service {
-        try locks.leaderService("sales") { lease in
-            let bookmark: String = try await documents.load("bookmark") ?? "0"
-            // Write first, so that a leader whose token is refused handles no sale.
-            try await documents.save(bookmark, as: "bookmark", token: lease.fencingToken)
-            let events: EventFeed.Events = reservations.feed.events(after: bookmark)
-            for try await event in events.cancelOnGracefulShutdown() where event.kind == .confirmed {
-                try await handle(event.reservation)
-                try await documents.save(event.bookmark, as: "bookmark", token: lease.fencingToken)
-            }
+        try reservations.feed.consumer("sales", locks: locks, from: .beginning) { event in
+            if event.kind == .confirmed { try await handle(event.reservation) }
         }
     }
 }

@@ -20,7 +20,7 @@ func post(_ shop: Shop, _ path: String, _ json: String = "", method: HTTPRequest
     let request = Request(
         head: .init(method: method, scheme: "http", authority: "localhost", path: path),
         body: .init(buffer: ByteBuffer(string: json)))
-    let context = BasicRequestContext(source: .init(channel: NIOAsyncTestingChannel(), logger: shop.logger))
+    let context = BasicRequestContext(source: .init(channel: NIOAsyncTestingChannel(), logger: Logger(label: "test")))
     let response = try await makeRouter(shop).buildResponder().respond(to: request, context: context)
     let collector = Collector()
     try await response.body.write(collector)

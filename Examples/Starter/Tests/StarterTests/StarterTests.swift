@@ -75,17 +75,15 @@ struct StarterTests {
         }
     }
 
-    @Test("The consumer continues after its bookmark")
+    @Test("Each sale gets a receipt")
     func receipts() async throws {
         try await withShop { shop, _ in
             let (receipts, sent) = AsyncStream<ReservationID>.makeStream()
-            try await sell(shop, to: "ann")
-            let handled = try await shop.reservations.feed.page(after: "0")
-            try await shop.documents.save(handled.bookmark, as: "bookmark", token: 0)
-            let second = try await sell(shop, to: "bob")
-
             async let _ = shop.followSales { sent.yield($0.id) }.run()
-            #expect(await receipts.first { _ in true } == second)
+            for buyer in ["ann", "bob"] {
+                let sale = try await sell(shop, to: buyer)
+                #expect(await receipts.first { _ in true } == sale)
+            }
         }
     }
 

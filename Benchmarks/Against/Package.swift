@@ -1,12 +1,16 @@
 // swift-tools-version: 6.2
+import Foundation
 import PackageDescription
+
+let library: String = Context.environment["REDIS_LOCKS_LIBRARY"] ?? "\(Context.packageDirectory)/../.."
+let hasVerdicts: Bool = FileManager.default.fileExists(atPath: "\(library)/Sources/Reservations/Payments")
 
 // For `scripts/bench --against`: the processes that are measured, built with the library in any folder. The sources of
 // lock-client are links to those of the harness.
 let package = Package(
     name: "redis-locks-against",
     platforms: [.macOS(.v15)],
-    dependencies: [.package(name: "swift-redis-locks", path: Context.environment["REDIS_LOCKS_LIBRARY"] ?? "../..")],
+    dependencies: [.package(name: "swift-redis-locks", path: library)],
     targets: [
         .target(name: "CRawRedis", linkerSettings: [.linkedLibrary("hiredis")]),
         .executableTarget(
@@ -18,7 +22,8 @@ let package = Package(
             name: "reservation-client",
             dependencies: ["RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite"].map {
                 .product(name: $0, package: "swift-redis-locks")
-            }),
+            },
+            swiftSettings: hasVerdicts ? [.define("VERDICTS")] : []),
     ],
     swiftLanguageModes: [.v6]
 )

@@ -3,7 +3,7 @@ import Reservations
 /// The stock and the buyers' requests of one scenario.
 struct Demand: Sendable {
     let stock: [StockLevel]
-    private let options: Set<String>
+    let options: Set<String>
     /// Each item is repeated in proportion to its popularity.
     private let items: [String]
     private static let nights: [String] = (1...30).map { "2031-03-\($0 / 10)\($0 % 10)" }

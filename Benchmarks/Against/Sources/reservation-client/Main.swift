@@ -5,11 +5,11 @@ import ReservationsPostgreSQL
 import ReservationsSQLite
 
 /// Runs buyers that each make holds in a loop. Prints the holds per second, their p99 in microseconds, the percentage
-/// of calls that failed, and the peak memory in MiB.
+/// of calls that failed, and the peak memory in MiB. Each further line has the name and the value of another figure.
 ///
 /// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items,
-/// processes, and options. The options are `limit` for a limit per buyer, `confirm` to confirm each hold, `zipf` for
-/// items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
+/// processes, and options. The options are `limit` for a limit per buyer, `confirm` or `pay` to sell each hold, `consume` to read the feed,
+/// `zipf` for items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
 @main
 struct Main {
     private struct Failure: Error {
@@ -47,17 +47,19 @@ struct Main {
         let buckets = demand.stock.map(\.bucket)
         let terms = words[8...].contains("limit") ? buckets.map { ItemTerms($0.item, limitPerBuyer: 2) } : []
         try await service.inventory.set(demand.stock, terms: terms, actor: "stock")
-        let confirms = words[8...].contains("confirm")
-
-        // The warm-up opens the connections and creates the query plans.
-        let warmUp = try await buy(demand, from: service, buyers: min(buyers, 32), seconds: 0.3, confirms: confirms)
-        try await meet(processes, at: "start", in: service)
-        let start = ContinuousClock.now
-        let tally = try await buy(demand, from: service, buyers: buyers, seconds: seconds, confirms: confirms)
-        report(tally, seconds: (ContinuousClock.now - start) / .seconds(1))
-        try await service.restock(
-            .counted("answered"), by: warmUp.units + tally.units, actor: "stock", key: "\(ReservationID.make())")
-        try await meet(processes, at: "end", in: service)
+        let sale: () async throws -> Void = {
+            try await sell(demand, in: service, buyers: buyers, seconds: seconds, processes: processes)
+        }
+        if demand.options.contains("consume") {
+            #if VERDICTS
+                guard let store = store as? any ConsumerStore else {
+                    throw Failure(message: "The store keeps no consumers.")
+                }
+                try await FeedWatch().run(options.prefix + "feed", on: store, locks: locks, during: sale)
+            #endif
+        } else {
+            try await sale()
+        }
         let answered = try await service.allBuckets(of: "answered")[0].capacity
         let stored = try await store.states(of: buckets).reduce(0) { $0 + $1.held + $1.sold }
         guard stored == answered else {
@@ -66,6 +68,20 @@ struct Main {
         await (store as? PostgreSQLReservationStore)?.close()
         await (store as? SQLiteReservationStore)?.close()
         await locks.shutdown()
+    }
+
+    private static func sell(
+        _ demand: Demand, in service: ReservationService, buyers: Int, seconds: Double, processes: Int
+    ) async throws {
+        // The warm-up opens the connections and creates the query plans.
+        let warmUp = try await buy(demand, from: service, buyers: min(buyers, 32), seconds: 0.3)
+        try await meet(processes, at: "start", in: service)
+        let start = ContinuousClock.now
+        let tally = try await buy(demand, from: service, buyers: buyers, seconds: seconds)
+        report(tally, seconds: (ContinuousClock.now - start) / .seconds(1))
+        try await service.restock(
+            .counted("answered"), by: warmUp.units + tally.units, actor: "stock", key: "\(ReservationID.make())")
+        try await meet(processes, at: "end", in: service)
     }
 
     private static func open(_ place: String) async throws -> any ReservationStore {
@@ -101,12 +117,12 @@ struct Main {
     }
 
     private static func buy(
-        _ demand: Demand, from service: ReservationService, buyers: Int, seconds: Double, confirms: Bool
+        _ demand: Demand, from service: ReservationService, buyers: Int, seconds: Double
     ) async throws -> Tally {
         let end = ContinuousClock.now + .seconds(seconds)
         return try await withThrowingTaskGroup(of: Tally.self) { group in
             for _ in 0..<buyers {
-                group.addTask { try await buy(demand, from: service, until: end, confirms: confirms) }
+                group.addTask { try await buy(demand, from: service, until: end) }
             }
             return try await group.reduce(into: Tally()) { total, tally in
                 total.units += tally.units
@@ -118,14 +134,21 @@ struct Main {
 
     /// Runs one buyer, which continues after `busy` and stops when the hall is sold out.
     private static func buy(
-        _ demand: Demand, from service: ReservationService, until end: ContinuousClock.Instant, confirms: Bool
+        _ demand: Demand, from service: ReservationService, until end: ContinuousClock.Instant
     ) async throws -> Tally {
         var tally = Tally()
         while case let start = ContinuousClock.now, start < end {
             do throws(ReservationError) {
                 let hold = try await demand.buy(from: service)
                 tally.units += hold.lines.reduce(0) { $0 + $1.quantity }
-                if confirms { _ = try await service.confirm(hold.id, for: hold.holder, key: "payment") }
+                if demand.options.contains("confirm") {
+                    _ = try await service.confirm(hold.id, for: hold.holder, key: "payment")
+                }
+                #if VERDICTS
+                    if demand.options.contains("pay") {
+                        _ = try await service.applyPayment("payment", to: hold.id, for: hold.holder)
+                    }
+                #endif
                 tally.latencies.append(.now - start)
             } catch {
                 if error.code.httpStatus == 409, demand.stock[0].bucket.kind == .seat { break }

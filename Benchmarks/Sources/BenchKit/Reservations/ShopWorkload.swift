@@ -32,6 +32,7 @@ struct ShopWorkload {
         var p99: Double = 0
         var failedPercent: Double = 0
         var mebibytes: Double = 0
+        var extra: [String: Double] = [:]
     }
 
     static let workload: Workload = Workload(
@@ -41,7 +42,8 @@ struct ShopWorkload {
         guard !context.options.clients.isEmpty else {
             throw BenchmarkError("The workload shop needs its client built; use it through scripts/bench.")
         }
-        return try await ShopWorkload(name: "shop", context: context).run(ordinary)
+        return try await ShopWorkload(name: "shop", context: context).run(
+            ordinary + (context.options.isComparison ? [] : withVerdicts))
     }
 
     private static let ordinary: [Situation] =
@@ -54,6 +56,12 @@ struct ShopWorkload {
             carts("4 processes", processes: 4, options: ["confirm"], strategies: ["pessimistic", "optimistic"]),
             carts("SQLite, 1 process", processes: 1, options: ["confirm"], store: .sqlite),
         ]
+
+    /// An older version may lack these calls.
+    private static let withVerdicts: [Situation] = [
+        carts("applyPayment, 4 processes", processes: 4, options: ["pay"], strategies: ["atomic"]),
+        carts("with a consumer, 4 processes", processes: 4, options: ["confirm", "consume"], strategies: ["atomic"]),
+    ]
 
     private static let compared: [Situation] = [
         Situation(
@@ -124,7 +132,11 @@ struct ShopWorkload {
         try await withThrowingTaskGroup(of: String.self) { group in
             for _ in 0..<processes { group.addTask { try await Program.run(program, arguments) } }
             return try await group.reduce(into: Figures()) { total, output in
-                let numbers: [Double] = output.split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
+                let lines: [[Substring]] = output.split(separator: "\n").map { $0.split(separator: " ") }
+                for words in lines where words.count == 2 {
+                    total.extra.merge([String(words[0]): Double(words[1]) ?? 0], uniquingKeysWith: max)
+                }
+                let numbers: [Double] = lines.first?.compactMap { Double($0) } ?? []
                 guard numbers.count == 4 else { throw BenchmarkError("\(program) printed no figures: \(output)") }
                 total.speed += numbers[0]
                 total.p99 = max(total.p99, numbers[1])
@@ -197,6 +209,9 @@ struct ShopWorkload {
             row.p99 = Spread(rounds[index].map(\.p99))?.median
             row.extra["failed_percent"] = rounds[index].reduce(0) { $0 + $1.failedPercent } / Double(options.rounds)
             row.extra["peak_mib"] = Spread(rounds[index].map(\.mebibytes))?.median
+            for name in rounds[index][0].extra.keys {
+                row.extra[name] = Spread(rounds[index].compactMap { $0.extra[name] })?.median
+            }
             if situation.isCharted, index == 0 {
                 row.point = .init(curve: strategy, axis: "processes", x: Double(situation.processes))
             }

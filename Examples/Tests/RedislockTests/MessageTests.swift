@@ -38,7 +38,7 @@ struct MessageTests {
         let unreachable: Set = [
             "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "maximumBlocking", "clientName",
             "shutdownGrace", "minimumValidity", "earlyWarning", "unsafePauseOnly", "unsafeOff", "restartGuard",
-            "takesLocks",
+            "takesLocks", "checkReady", "jobService",
         ]
         for setting in named.subtracting(unreachable) {
             #expect(Failure(.usage, "`\(setting)`").sentence.hasPrefix("--"), "\(setting)")

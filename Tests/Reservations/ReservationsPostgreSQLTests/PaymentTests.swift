@@ -61,14 +61,15 @@ struct PaymentTests {
     )
     func rowLevelSecurity() async throws {
         let name = freshSchema()
-        try await withStore({ $0.schema = name }) { owner in
+        let configure: (inout PostgreSQLReservationStore.Configuration) -> Void = { $0.schema = name }
+        try await withStore(configure) { owner in
             for sql in LiveMigrationTests.backToSchema9 + [
                 "DROP FUNCTION function_revision", "CREATE ROLE \(name)", "GRANT USAGE ON SCHEMA \(name) TO \(name)",
                 "GRANT ALL ON ALL TABLES IN SCHEMA \(name) TO \(name)", "ALTER TABLE bucket ENABLE ROW LEVEL SECURITY",
                 "CREATE POLICY shop ON bucket TO \(name) USING (true)",
             ] { _ = try await owner.client.query(sql) }
             try await owner.migrate()
-            try await withStore(settings: ["role": name], { $0.schema = name }) { store in
+            try await withStore(settings: ["role": name], configure) { store in
                 let shop = try ShopChecker(Rig(PostgreSQLHarness(postgres: store)))
                 let hold = try await expiredHold(in: shop)
                 #expect(

@@ -11,7 +11,7 @@ struct Fixture: CustomStringConvertible {
     static let home = URL(filePath: #filePath).deletingLastPathComponent().path + "/Fixtures"
 
     static let committed = StoreKind.allCases.flatMap { kind in
-        ((try? entries(of: home)) ?? []).filter { $0.hasPrefix("\(kind)-") }.sorted()
+        ((try? entries(of: home)) ?? []).filter { $0.hasPrefix("\(kind)-") }.sorted { ($0.count, $0) < ($1.count, $1) }
             .map { Fixture(kind: kind, folder: "\(home)/\($0)") }
     }
 

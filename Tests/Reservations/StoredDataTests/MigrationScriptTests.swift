@@ -33,7 +33,7 @@ struct MigrationScriptTests {
             return try await database.schema()
         }
         try await withDatabase(fixture) { database in
-            if fixture?.description != "postgresql-9" {
+            if fixture?.description != "postgresql-\(5 + SchemaSource.steps.count)" {
                 #expect(try await refusal(of: database)?.contains("migrate --print") == true)
             }
             for _ in 1...2 { _ = try await database.select(PostgreSQLReservationStore.migrationScript()) }

@@ -47,7 +47,7 @@ struct Main {
         let buckets = demand.stock.map(\.bucket)
         let terms = words[8...].contains("limit") ? buckets.map { ItemTerms($0.item, limitPerBuyer: 2) } : []
         try await service.inventory.set(demand.stock, terms: terms, actor: "stock")
-        let sale: () async throws -> Void = {
+        let sale: @Sendable () async throws -> Void = {
             try await sell(demand, in: service, buyers: buyers, seconds: seconds, processes: processes)
         }
         if demand.options.contains("consume") {

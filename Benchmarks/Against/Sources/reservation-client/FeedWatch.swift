@@ -1,5 +1,6 @@
 #if VERDICTS
     import Foundation
+    import Logging
     import RedisLocks
     import Reservations
     import Synchronization
@@ -12,7 +13,10 @@
         func run(_ name: String, on store: any ConsumerStore, locks: RedisLocks, during sale: () async throws -> Void)
             async throws
         {
-            let feed: EventFeed = try ReservationService(store: store).feed
+            // The harness reads this process's output, and fails on any log line.
+            var logger: Logger = Logger(label: "consumer")
+            logger.logLevel = .warning
+            let feed: EventFeed = try ReservationService(store: store, logger: logger).feed
             async let _ = feed.consumer(name, locks: locks, from: .beginning) { event in
                 self.greatestLag.withLock { $0 = max($0, -event.at.timeIntervalSinceNow) }
             }.run()

@@ -38,7 +38,9 @@ struct ExclusivePrimitive: LockPrimitive {
             for name in request.names { command.append(Keyspace.claimKey(of: name)) }
             for name in request.names where claim.isListed { command.append(Keyspace.waitersKey(of: name)) }
             request.appendArguments(lanesOf: request.names, on: facts, to: &command)
-            for number in [claim.client, claim.age, claim.grace, claim.budget] { command.append(number) }
+            for number in [claim.client, claim.age, claim.grace, claim.budget, claim.isListed ? 1 : 0] {
+                command.append(number)
+            }
         }
         return request.term.map { call.wrapped(in: Self.guardedWaiting, adding: $0.arguments) } ?? call
     }

@@ -13,10 +13,10 @@ package final class WaiterClaim: Sendable, Equatable {
     package let grace: Int64
     /// The waiter's remaining wait time, in ms.
     package let budget: Int64
+    /// Whether the script lists this waiter, and gives it quiet periods. One that keeps free names must not leave them idle.
+    package let isListed: Bool
     /// Whether `grace` lasts for the whole of `budget`.
-    let keepsFreeNames: Bool
-    /// Whether the script lists this waiter, and so expects the keys of the lists.
-    package var isListed: Bool { grace != budget }
+    var keepsFreeNames: Bool { !isListed && budget > 0 }
 
     package init(client: Int64, age: Duration, roundTrip: Duration, budget: Duration) {
         self.client = client
@@ -24,7 +24,7 @@ package final class WaiterClaim: Sendable, Equatable {
         grace = (Self.leastGrace + roundTrip * 2).milliseconds
         // Redis keeps a key through its last millisecond.
         self.budget = max(budget.milliseconds - 1, 1)
-        keepsFreeNames = false
+        isListed = true
     }
 
     /// A claim that keeps a free name for as long as it lasts. With zero, the attempt honours claims and leaves none.
@@ -33,7 +33,7 @@ package final class WaiterClaim: Sendable, Equatable {
         self.age = age.inMicroseconds
         budget = max(time.milliseconds - 1, 0)
         grace = budget
-        keepsFreeNames = budget > 0
+        isListed = false
     }
 
     package static func == (left: WaiterClaim, right: WaiterClaim) -> Bool { left === right }

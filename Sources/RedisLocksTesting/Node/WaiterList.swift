@@ -15,7 +15,7 @@ package struct WaiterList: Sendable, Equatable {
     private static let longestQuiet: Int64 = 1_000_000
     private static let slowestPace: Int64 = 10_000
     private static let firstPace: Int64 = 2_000
-    private static let longHold: Int64 = 100_000
+    static let longHold: Int64 = 100_000
 
     private var waiters: [Waiter] = []
     /// The times of the last four grants, the latest first.
@@ -32,10 +32,20 @@ package struct WaiterList: Sendable, Equatable {
         waiters.insert(waiter, at: waiters.firstIndex(where: waiter.precedes) ?? waiters.count)
     }
 
+    private func count(before client: Int64) -> Int { visible.firstIndex { $0.client == client } ?? visible.count - 1 }
+
+    /// How many ms later than the first waiter this one comes back.
+    func stagger(of client: Int64, behind claimant: Int64?) -> Int64 {
+        let rivals: Int = count(before: client) - (waiters.first?.client == claimant ? 1 : 0)
+        return Int64(min(rivals, 8)) * 7
+    }
+
+    func isBusy(at now: Int64) -> Bool { now - (grants.first ?? 0) <= Self.ttl * 1_000 }
+
     /// - Parameter passes: how often an older waiter's claim was passed; `nil` if there is no such claim.
     func quietPeriod(of client: Int64, passes: Int64?, at now: Int64) -> Int64 {
         if passes == nil, now - (grants.first ?? 0) > Self.longHold { return 0 }
-        let ahead: Int = visible.firstIndex { $0.client == client } ?? visible.count - 1
+        let ahead: Int = count(before: client)
         guard ahead >= (passes ?? 0 > 0 ? 8 : 2) else { return 0 }
         let intervals: [Int64] = zip(grants, grants.dropFirst()).map(-).sorted()
         let twoPaces: Int64 =

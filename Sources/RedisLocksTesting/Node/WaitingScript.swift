@@ -41,17 +41,18 @@ struct WaitingScript {
             holders.insert(value)
             obstacle = obstacle ?? name
         }
+        let isBlocked: Bool = try isBlocked(on: redis)
         for name in request.names {
-            try visit(name, on: &redis)
+            try visit(name, isBlocked: isBlocked, on: &redis)
             if reserved != nil { obstacle = obstacle ?? name }
         }
-        if let reserved, held == 0 { return .reply(.held(remaining: reserved, quiet: advise(on: &redis))) }
+        if let reserved, held == 0 { return refusal(remaining: reserved, by: nil, on: &redis) }
         var plain = request
         plain.claim = nil
         let response = redis.execute(.acquire(plain), at: now)
         switch response {
         case .reply(.held(let remaining?, _, let holder)):
-            return .reply(.held(remaining: remaining, quiet: advise(on: &redis), by: holder))
+            return refusal(remaining: remaining, by: holder, on: &redis)
         case .reply(.granted):
             for key in spent { redis.delete(key, at: now) }
             for name in request.names where waiter.isListed { recordGrant(of: name, on: &redis) }
@@ -60,7 +61,24 @@ struct WaitingScript {
         return response
     }
 
-    private mutating func visit(_ name: LockName, on redis: inout InMemoryRedis) throws(ScriptError) {
+    private func isUnmoved(_ name: LockName, on redis: InMemoryRedis) throws(ScriptError) -> Bool {
+        guard let claim = try read(Array(Keyspace.claimKey(of: name).utf8), on: redis),
+            let value = try redis.get(name.bytes, at: now), value != request.owner.bytes
+        else { return false }
+        return (claim.client == waiter.client || claim.since <= since) && claim.holder == value.prefix(8)
+            && claim.passes < 2
+    }
+
+    private func isBlocked(on redis: InMemoryRedis) throws(ScriptError) -> Bool {
+        guard waiter.isListed, holders.count > 1, waiter.age > WaiterList.longHold else { return false }
+        for name in request.names where try isUnmoved(name, on: redis) {
+            let entry: InMemoryRedis.Entry? = redis.entry(Array(Keyspace.waitersKey(of: name).utf8), at: now)
+            guard case .waiters(let list)? = entry?.value, list.isBusy(at: now.microseconds) else { return true }
+        }
+        return false
+    }
+
+    private mutating func visit(_ name: LockName, isBlocked: Bool, on redis: inout InMemoryRedis) throws(ScriptError) {
         let key = Array(Keyspace.claimKey(of: name).utf8)
         let found = try read(key, on: redis)
         let value = try redis.get(name.bytes, at: now)
@@ -69,17 +87,22 @@ struct WaitingScript {
             older[name] = found
             return respect(found, at: key, holder: holder, isFree: value == nil, on: &redis)
         }
+        if isBlocked, try !isUnmoved(name, on: redis) {
+            if found?.client == waiter.client { redis.delete(key, at: now) }
+            return
+        }
         if found != nil { spent.append(key) }
         guard waiter.budget > 0 else { return }
         let left = redis.remaining(name.bytes, at: now)
         guard let holder, left >= 0, request.names.count > 1 || holder != InMemoryRedis.gatePrefix[...] else { return }
         var claim = Claim(
-            client: waiter.client, since: since, grace: waiter.grace, passes: held > 1 ? 1 : 0, holder: holder)
+            client: waiter.client, since: since, grace: waiter.grace, passes: 0, holder: holder)
         if let found, found.client == waiter.client {
             claim.since = min(found.since, since)
             claim.passes = found.passes
             claim.holder = found.holder
         }
+        if held > 1, claim.holder == holder { claim.passes = max(claim.passes, 1) }
         write(claim, to: key, holder: holder, lasting: min(left + waiter.grace, waiter.budget), on: &redis)
     }
 
@@ -96,16 +119,22 @@ struct WaitingScript {
         }
     }
 
-    private func advise(on redis: inout InMemoryRedis) -> Int32 {
-        guard let obstacle, holders.count <= 1, waiter.isListed else { return 0 }
+    private func refusal(remaining: Int64, by holder: String?, on redis: inout InMemoryRedis) -> NodeResponse {
+        let unadvised: NodeResponse = .reply(.held(remaining: remaining, by: holder))
+        guard let obstacle, holders.count <= 1, waiter.isListed else { return unadvised }
         let key: [UInt8] = Array(Keyspace.waitersKey(of: obstacle).utf8)
         let entry: InMemoryRedis.Entry? = redis.entry(key, at: now)
-        guard case .waiters(var list) = entry?.value ?? .waiters(WaiterList()) else { return 0 }
+        guard case .waiters(var list) = entry?.value ?? .waiters(WaiterList()) else { return unadvised }
         list.add(waiter.client, since: since)
+        let isPassed: Bool = older[obstacle]?.passes ?? 0 > 0
+        let expiry: Int64 = now.milliseconds + WaiterList.ttl
         redis.set(
-            key, to: InMemoryRedis.Entry(.waiters(list), expiry: entry?.expiry ?? now.milliseconds + WaiterList.ttl))
+            key,
+            to: InMemoryRedis.Entry(.waiters(list), expiry: isPassed ? expiry + remaining : entry?.expiry ?? expiry))
         let quiet: Int64 = list.quietPeriod(of: waiter.client, passes: older[obstacle]?.passes, at: now.microseconds)
-        return Int32(min(quiet, waiter.budget * 750))
+        let stagger: Int64 =
+            isPassed && held == 0 ? list.stagger(of: waiter.client, behind: older[obstacle]?.client) : 0
+        return .reply(.held(remaining: remaining + stagger, quiet: Int32(min(quiet, waiter.budget * 750)), by: holder))
     }
 
     private func recordGrant(of name: LockName, on redis: inout InMemoryRedis) {

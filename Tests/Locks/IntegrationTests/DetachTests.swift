@@ -63,7 +63,7 @@ struct DetachTests {
         try await RedisTestServer.with { server in
             let keys = ["x", Keyspace.unprefixed.sequenceKey, "{x}:fence", "claim", "waiters"]
             let arguments = [String(repeating: "a", count: 40), "0", "60000", "1", "0", "", "0", "0"]
-            let turn = ["EVAL", LockScripts.acquireWaiting, "5"] + keys + arguments + ["1", "0", "100", "600000"]
+            let turn = ["EVAL", LockScripts.acquireWaiting, "5"] + keys + arguments + ["1", "0", "100", "600000", "1"]
             try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
                 let handle = try await locks.acquire("x").detach()
                 _ = try server.send(turn)

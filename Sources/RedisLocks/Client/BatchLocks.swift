@@ -35,6 +35,19 @@ package final class BatchLocks: Sendable {
         return nil
     }
 
+    /// Returns once the nodes decide on these names again. Other names would not do, because a single shard may be down.
+    package func awaitNodes(for names: [String]) async {
+        while !Task.isCancelled, !client.hasShutDown {
+            do {
+                return await release(try await acquire(names, wait: .zero, .honours, hasBody: false).granted)
+            } catch {
+                // A refusal behind another task of this process says nothing about the nodes.
+                if !error.isRetryable || error.code == .waitTimedOut && !error.nodes.isEmpty { return }
+            }
+            await client.sleep(for: BackOff.ceiling)
+        }
+    }
+
     /// Releases a lease without waiting for the nodes, unless it is released already.
     package func release(_ lease: Lease?) async {
         _ = await lease?.handle.release(.pipelined)

@@ -17,7 +17,7 @@ package struct RetryDelay: Sendable {
     /// Returns `false` when the task was cancelled meanwhile.
     package func wait(after attempt: Int) async -> Bool {
         do {
-            try await Task.sleep(for: delay(after: attempt))
+            try await BatchClock.sleep(until: BatchClock.now + delay(after: attempt))
             return true
         } catch {
             return false

@@ -33,10 +33,6 @@ struct RoundPolicy {
         case giveUp
     }
 
-    /// This exceeds the time for which a healthy process keeps the lease of a stalled batch.
-    private static let longestFirstRound: Duration = .milliseconds(600)
-    private static let rounds: ClosedRange<Duration> = .milliseconds(100) ... .milliseconds(1_600)
-
     private let limits: Limits
     private var deadline: Instant
     private var round: Duration = .zero
@@ -64,7 +60,7 @@ struct RoundPolicy {
             if !wasBlocked { deadline = now + limits.wait }
             wasBlocked = true
             // The holder may be slow and not dead. It takes its names again unless a round outlasts one of its writes.
-            round = Self.rounds.upperBound
+            round = BatchTimes.longestRound
             return .findBlocked
         }
     }
@@ -79,13 +75,13 @@ struct RoundPolicy {
     }
 
     private mutating func startRound(at now: Instant) -> Action {
-        round = round == .zero ? firstRound : min(round * 2, Self.rounds.upperBound)
+        round = round == .zero ? firstRound : min(round * 2, BatchTimes.longestRound)
         roundEnd = now + round
         return .runRound(min(round, deadline - now))
     }
 
     private var firstRound: Duration {
-        guard let usual = limits.usualHoldTime else { return Self.longestFirstRound }
-        return min(max(usual * 2, Self.rounds.lowerBound), Self.longestFirstRound)
+        guard let usual = limits.usualHoldTime else { return BatchTimes.firstRounds.upperBound }
+        return min(max(usual * 2, BatchTimes.firstRounds.lowerBound), BatchTimes.firstRounds.upperBound)
     }
 }

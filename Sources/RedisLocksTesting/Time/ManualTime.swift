@@ -134,6 +134,15 @@ package final class ManualTime: TimerScheduler {
         }
     }
 
+    /// Moves the clock as fast as possible. All work must be on the reactor, because the clock waits for nothing else.
+    package func run(until end: End) {
+        reactor.execute { [self] in
+            guard !end.isReached else { return }
+            if reactor.isQuiet, let next = timers.nextDeadline() { _ = step(to: next) }
+            run(until: end)
+        }
+    }
+
     private func hasReached(_ end: End) async -> Bool {
         await settle()
         return end.isReached

@@ -1,4 +1,5 @@
 import DequeModule
+import RedisLocks
 
 /// How a queue forms batches. The first member of a batch always fits.
 struct BatchLimits: Sendable {
@@ -109,7 +110,7 @@ struct BatchScheduler<Key: Hashable, Call> {
             let buckets = Set(waiters.lazy.flatMap(\.buckets))
             for bucket in buckets { load[bucket, default: 0] += 1 }
             // A batch that is still waiting for its turn has not stalled.
-            let stallTime = limits.stallTime.map { max($0, (role.turnWait ?? .zero) * 5 / 4) }
+            let stallTime = limits.stallTime.map { max($0, (role.turnWait ?? .zero) * BatchTimes.turnStallMargin) }
             // The stall time grows with each stalled batch, so that work that is merely slow does not pile up.
             running.append((number, buckets, role, stallTime.map { now + $0 * (stalled + 1) }))
             return batch
@@ -223,5 +224,5 @@ extension BatchScheduler.Actions: Sendable where Call: Sendable {}
 
 extension Duration {
     /// Whether a batch of this duration has stalled, or has come close to it.
-    func isSlow(for stallTime: Duration?) -> Bool { stallTime.map { self > $0 * 3 / 5 } ?? false }
+    func isSlow(for stallTime: Duration?) -> Bool { stallTime.map { self > $0 * BatchTimes.slowFraction } ?? false }
 }

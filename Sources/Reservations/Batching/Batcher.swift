@@ -1,4 +1,5 @@
 import Reactor
+import RedisLocks
 
 /// Runs concurrent calls in the batches that a ``BatchScheduler`` forms. A call never joins a batch that is under way.
 final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendable>: Sendable {
@@ -30,7 +31,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     /// How many calls wait for their batch to begin.
     var waitingCount: Int { scheduler.withLock { $0.waitingCount } }
 
-    var takesTurns: Bool { scheduler.withLock { $0.turns.takesTurns(at: .now) } }
+    var takesTurns: Bool { scheduler.withLock { $0.turns.takesTurns(at: BatchClock.now) } }
 
     func isActive(_ key: Key) -> Bool { scheduler.withLock { $0.isActive(key) } }
 
@@ -38,7 +39,9 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     /// runs in the caller's task.
     func submit(_ request: Request, key: Key, buckets: [Bucket] = []) async -> Answer? {
         let call: Call = (BatchMember(request), buckets.map(\.hashValue), Promise())
-        let actions = scheduler.withLock { $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: .now) }
+        let actions = scheduler.withLock {
+            $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: BatchClock.now)
+        }
         if let batch = actions.start.first { return await run(batch, key: key).first }
         perform(actions, key: key)
         return await withTaskCancellationHandler {
@@ -60,7 +63,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
                     answer(call.member.request).map { told.append((call, $0)) } != nil
                 }
             }
-            return scheduler.finish(batch, in: key, skipped: skipped, at: .now)
+            return scheduler.finish(batch, in: key, skipped: skipped, at: BatchClock.now)
         }
         perform(actions, key: key)
         for (call, answer) in told { call.answer.fulfill(answer) }
@@ -69,8 +72,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
 
     private func perform(_ actions: Scheduler.Actions, key: Key) {
         for batch in actions.start {
-            // Detached, since a batch belongs to none of its callers. Its priority is high, since they all wait for it.
-            let task = Task.detached(priority: .high) {
+            let task = BatchClock.detach {
                 for (call, answer) in zip(batch.calls, await self.run(batch, key: key)) { call.answer.fulfill(answer) }
             }
             // A batch goes on as long as one of its callers is not cancelled.
@@ -78,9 +80,9 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
             for call in batch.calls { call.member.whenCancelled(countDown: remaining) }
         }
         guard let instant = actions.tickAt else { return }
-        Task.detached(priority: .high) { [weak self] in
-            try? await Task.sleep(until: instant, clock: .continuous)
-            if let self { perform(scheduler.withLock { $0.tick(key, at: .now) }, key: key) }
+        BatchClock.detach { [weak self] in
+            try? await BatchClock.sleep(until: instant)
+            if let self { perform(scheduler.withLock { $0.tick(key, at: BatchClock.now) }, key: key) }
         }
     }
 }

@@ -1,11 +1,10 @@
+import RedisLocks
+
 /// Decides whether batches take turns with those of other queues and processes, or run side by side.
 ///
 /// Batches begin to take turns when about a quarter of their members are skipped. While they do, there is no way to
 /// tell whether they would still conflict, so they stop after a while.
 struct TurnPolicy {
-    private static let period: Duration = .seconds(3)
-    private static let slowPeriod: Duration = .seconds(10)
-    private static let waits: ClosedRange<Duration> = .milliseconds(400) ... .seconds(2)
     /// The score of eight skipped members in a row.
     private static let threshold: Int = 24
 
@@ -13,7 +12,7 @@ struct TurnPolicy {
     private var score: Int = 0
     /// How long a batch waits for its turn. The wait grows with the queue of batches, because in a busy shop, batches
     /// that gave up would lock rows during the turns of others.
-    private(set) var wait: Duration = waits.lowerBound
+    private(set) var wait: Duration = BatchTimes.turnWaits.lowerBound
     /// Whether the latest batch that decided anything was slow.
     private var isSlow: Bool = false
     private var end: ContinuousClock.Instant?
@@ -22,7 +21,7 @@ struct TurnPolicy {
 
     /// - Parameter duration: how long a batch took, including the wait for its turn.
     mutating func record(duration: Duration) {
-        wait = min(max(duration * 2, Self.waits.lowerBound), Self.waits.upperBound)
+        wait = min(max(duration * 2, BatchTimes.turnWaits.lowerBound), BatchTimes.turnWaits.upperBound)
     }
 
     mutating func record(members: Int, skipped: Int, wasSlow: Bool = false, at now: ContinuousClock.Instant) {
@@ -32,6 +31,6 @@ struct TurnPolicy {
         // Each skipped member of a slow process may become a slow write of its own, so it cannot wait for more evidence.
         guard score >= (isSlow ? 1 : Self.threshold) else { return }
         score = 0
-        end = now + (isSlow ? Self.slowPeriod : Self.period)
+        end = now + (isSlow ? BatchTimes.slowTurnPeriod : BatchTimes.turnPeriod)
     }
 }

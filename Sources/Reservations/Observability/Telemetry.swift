@@ -6,7 +6,7 @@ import Tracing
 /// Logs, metrics, spans and the application's observer. Log messages are constant. Their metadata has no holder and no
 /// idempotency key, because those may identify a person.
 final class Telemetry: Sendable {
-    private static let blockedWarningInterval: Duration = .seconds(10)
+    private static let warningInterval: Duration = .seconds(10)
 
     let logger: Logger
     private let observer: (any ReservationObserver)?
@@ -14,6 +14,7 @@ final class Telemetry: Sendable {
     /// Looked up once, so that a call without a tracer pays only for this flag.
     private let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
     private let nextBlockedWarning: OutlinedMutex<ContinuousClock.Instant> = OutlinedMutex(.now)
+    private let nextFallbackWarning: OutlinedMutex<ContinuousClock.Instant> = OutlinedMutex(.now)
 
     init(logger: Logger, observer: (any ReservationObserver)?) {
         self.logger = logger
@@ -42,9 +43,18 @@ final class Telemetry: Sendable {
         }
         if result.fellBack {
             metrics.fallbacks(of: strategy.name).increment()
+            guard isDue(nextFallbackWarning) else { return }
             logger.warning(
                 "Reserving without the distributed lock: it is not to be had",
                 metadata: ["strategy": "\(strategy.name)"])
+        }
+    }
+
+    private func isDue(_ warning: borrowing OutlinedMutex<ContinuousClock.Instant>) -> Bool {
+        warning.withLock { next in
+            guard next <= .now else { return false }
+            next = .now + Self.warningInterval
+            return true
         }
     }
 
@@ -52,12 +62,7 @@ final class Telemetry: Sendable {
     ///
     /// - Parameter reason: the error's message, which names the lock and its holder if they are known.
     func blocked(_ claim: Claim, by strategy: Strategy, _ reason: String) {
-        let isDue: Bool = nextBlockedWarning.withLock { next in
-            guard next <= .now else { return false }
-            next = .now + Self.blockedWarningInterval
-            return true
-        }
-        guard isDue else { return }
+        guard isDue(nextBlockedWarning) else { return }
         let buckets: Logger.MetadataValue = .array(claim.cart.buckets.map { "\($0)" })
         logger.warning(
             "Buyers get `busy`, because a bucket is blocked or the store is overloaded",

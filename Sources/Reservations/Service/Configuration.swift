@@ -1,3 +1,5 @@
+import RedisLocks
+
 extension ReservationService {
     /// The limits, strategies and timeouts of a reservation service.
     ///
@@ -97,7 +99,7 @@ extension ReservationService {
         /// An observer that is notified of claims and repeated requests. The default is `nil`, for no observer.
         public var observer: (any ReservationObserver)?
         /// After how long a batch or a shared read stops holding up other calls. Only tests change it.
-        package var stallTime: Duration = .milliseconds(500)
+        package var stallTime: Duration = BatchTimes.stall
 
         /// Creates a configuration with the default settings.
         public init() {}

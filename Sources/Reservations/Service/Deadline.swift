@@ -1,4 +1,5 @@
 import Reactor
+import RedisLocks
 import Synchronization
 
 /// Enforces the time limit of one call, whatever its strategy and its store are waiting for.
@@ -17,7 +18,7 @@ final class Deadline<Value: Sendable>: Sendable {
         if Task.isCancelled { return try await body() }
         let deadline = Deadline()
         // Unstructured, so that the caller need not wait for a store that ignores cancellation.
-        let work = Task {
+        let work = Task(executorPreference: BatchClock.executor) {
             do throws(ReservationError) {
                 deadline.answer.fulfill(.success(try await body()))
             } catch {

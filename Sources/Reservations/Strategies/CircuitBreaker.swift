@@ -1,31 +1,25 @@
 import Reactor
+import RedisLocks
 
 /// Tells all claims of a strategy that Redis is unreachable. Otherwise each claim would find out only after its whole
 /// wait, and many claims would exceed the client's limit on waiters.
 final class CircuitBreaker: Sendable {
-    private struct State {
-        var isOpen = false
-        var isProbing = false
-    }
+    private let probe: OutlinedMutex<Task<Void, Never>?> = OutlinedMutex(nil)
 
-    private let state = OutlinedMutex(State())
+    var isOpen: Bool { probe.withLock { $0 != nil } }
 
-    /// Runs `body`, or returns `nil` if the breaker is open and another claim is already probing Redis.
-    func run<Answer>(_ body: () async -> Answer) async -> Answer? {
-        let (mayRun, isProbe) = state.withLock { state in
-            guard state.isOpen else { return (true, false) }
-            defer { state.isProbing = true }
-            return (!state.isProbing, true)
+    /// Stays open until `recovery` returns, which runs in the background so that no buyer waits for it.
+    func open(until recovery: @escaping @Sendable () async -> Void) {
+        probe.withLock { probe in
+            guard probe == nil else { return }
+            probe = BatchClock.detach { [weak self] in
+                await recovery()
+                if !Task.isCancelled { self?.close() }
+            }
         }
-        guard mayRun else { return nil }
-        defer { if isProbe { state.withLock { $0.isProbing = false } } }
-        return await body()
     }
 
-    var isOpen: Bool { state.withLock { $0.isOpen } }
+    func close() { probe.withLock { $0.take() }?.cancel() }
 
-    func open() { state.withLock { $0.isOpen = true } }
-
-    /// Call this when a lock was acquired, which shows that Redis is reachable.
-    func close() { state.withLock { $0.isOpen = false } }
+    deinit { close() }
 }

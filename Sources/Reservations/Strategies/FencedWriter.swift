@@ -12,21 +12,22 @@ final class FencedWriter: Sendable {
         var overtaken: [Int] = []
     }
 
-    private let pacer: OutlinedMutex<WritePacer> = OutlinedMutex(WritePacer())
+    /// The latest write, if it was slow. Other processes have the gap after it to themselves.
+    private let slowWrite: OutlinedMutex<(time: Duration, gapEnd: ContinuousClock.Instant)?> = OutlinedMutex(nil)
     private let mixesItems: Bool
 
     init(mixesItems: Bool) {
         self.mixesItems = mixesItems
     }
 
-    /// Call this before you request a lease. It returns at once unless this process is slow.
-    func pace(_ batch: ClaimBatch) async {
-        guard let start = pacer.withLock({ $0.nextStart }) else { return }
-        let buckets: [Bucket] = batch.buckets
-        // The wait ends early if a write under way turns out to be fast.
-        while pacer.withLock({ $0.holdsBack(buckets) && .now < start || $0.isInGap(at: .now) }), !Task.isCancelled {
-            try? await Task.sleep(for: .milliseconds(10))
-        }
+    /// Call this before you request a lease. Otherwise a slow process would always hold one popular name or another.
+    func awaitEndOfGap() async {
+        while let gapEnd, !Task.isCancelled { try? await BatchClock.sleep(until: gapEnd) }
+    }
+
+    /// `nil` outside a gap.
+    private var gapEnd: ContinuousClock.Instant? {
+        slowWrite.withLock { $0?.gapEnd }.flatMap { BatchClock.now < $0 ? $0 : nil }
     }
 
     /// - Parameter releaseEarly: is called if the write stalls.
@@ -34,21 +35,17 @@ final class FencedWriter: Sendable {
         -> Write
     {
         guard let stallTime = batch.stallTime else { return Write(results: await send(batch, under: lease)) }
-        let start: ContinuousClock.Instant = .now
+        let start: ContinuousClock.Instant = BatchClock.now
         let isSmall: Bool = batch.mode == .wait && batch.members.count < 4
         // Small batches that have queued behind a slow write would each add another one, so they are merged instead.
-        if isSmall, mixesItems, !batch.isAlone, batch.stallFactor == 1, pacer.withLock({ $0.isInGap(at: start) }) {
+        if isSmall, mixesItems, !batch.isAlone, batch.stallFactor == 1, gapEnd != nil {
             return Write(results: batch.fail(with: StoreError.leftOutOfBatch.with(.postponed)))
         }
-        let usual: Duration? = pacer.withLock { pacer in
-            // A batch that may be waiting for a row must not delay the buyers of other items.
-            pacer.started(holdingBack: batch.mode == .wait ? batch.buckets : nil, at: start)
-            return pacer.slowWriteTime
-        }
         // A write that is as slow as usual keeps its lease, or it would be overtaken and cost the others twice.
-        let stallsAt: ContinuousClock.Instant = start + max(stallTime * batch.stallFactor, (usual ?? .zero) * 3 / 2)
-        let watchdog: Task<Bool, any Error> = Task.detached(priority: .high) {
-            try await Task.sleep(until: stallsAt, clock: .continuous)
+        let usual: Duration = slowWrite.withLock { $0?.time ?? .zero } * BatchTimes.slowWriteMargin
+        let stallsAt: ContinuousClock.Instant = start + max(stallTime * batch.stallFactor, usual)
+        let watchdog: Task<Bool, Never> = BatchClock.detach {
+            guard (try? await BatchClock.sleep(until: stallsAt)) != nil else { return false }
             let wasValid: Bool = lease.isValid
             await releaseEarly()
             return wasValid
@@ -57,12 +54,13 @@ final class FencedWriter: Sendable {
         watchdog.cancel()
         // A write that timed out on a locked row does not show that this process is slow.
         let wasAnswered: Bool = write.results.contains { $0.error == nil || $0.error?.detail == .leftOut }
-        let time: Duration = wasAnswered ? .now - start : .zero
-        pacer.withLock { $0.finished(after: time, stallTime: stallTime, at: .now) }
-        guard stallsAt <= .now else { return write }
+        let time: Duration = min(BatchClock.now - start, BatchTimes.slowestWrite)
+        let wasSlow: Bool = wasAnswered && time.isSlow(for: stallTime)
+        slowWrite.withLock { $0 = wasSlow ? (time, BatchClock.now + time * BatchTimes.gapFraction) : nil }
+        guard stallsAt <= BatchClock.now else { return write }
         write.overtaken = write.results.indices.filter { write.results[$0].refusingFence != nil }
         // Only a lease that was lost is worth an alert, not one that we gave up.
-        if case .success(true) = await watchdog.result {
+        if await watchdog.value {
             for index in write.overtaken { write.results[index].staleFences = 0 }
         }
         return write

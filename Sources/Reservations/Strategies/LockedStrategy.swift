@@ -33,15 +33,25 @@ final class LockedStrategy: BuiltInStrategy {
 
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
         let blocked: Set<Bucket> = await blockedBuckets(of: batch)
-        guard !blocked.isEmpty else { return await decide(batch) }
-        let free = batch.members.indices.filter { blocked.isDisjoint(with: batch.members[$0].request.cart.buckets) }
-        return await decide(free, of: batch, replacing: batch.fail(with: .unfitForBatch))
+        var pending: [Int] = batch.members.indices.filter {
+            blocked.isDisjoint(with: batch.members[$0].request.cart.buckets)
+        }
+        var results: [StrategyResult] = batch.fail(with: .unfitForBatch)
+        var batch: ClaimBatch = batch
+        // The repetition of an overtaken write does not count as a try.
+        while !pending.isEmpty {
+            let write: FencedWriter.Write = await decide(batch.keeping(pending))
+            for (index, result) in zip(pending, write.results) { results[index] = result.following(results[index]) }
+            pending = write.overtaken.map { pending[$0] }
+            batch.stallFactor *= BatchTimes.stallGrowth
+        }
+        return results
     }
 
     /// Locks, writes with the token, and releases. Fails with `busy` if another holder has the lock, and with
     /// `unavailable` if Redis is unreachable.
     private func writeUnderLock(_ batch: ClaimBatch) async -> Result<FencedWriter.Write, StoreError> {
-        await writer.pace(batch)
+        await writer.awaitEndOfGap()
         let (turn, wait) = await turnAndWait(for: batch)
         var write: FencedWriter.Write?
         var lockError: (any Error)?
@@ -59,39 +69,24 @@ final class LockedStrategy: BuiltInStrategy {
         await batchLocks.release(turn)
         // The store's answers count even if the lease was lost meanwhile: the rows have checked the token.
         if let write { return .success(write) }
-        return .failure(storeError(for: lockError, didWait: batch.mode == .wait))
+        return .failure(storeError(for: lockError, in: batch))
     }
 
-    /// Chooses between the write under the lock, its repetition, and the fallback.
-    private func decide(_ batch: ClaimBatch) async -> [StrategyResult] {
-        if let results = await resultsBeforeLocking(batch) { return results }
+    /// Chooses between the write under the lock and the fallback.
+    private func decide(_ batch: ClaimBatch) async -> FencedWriter.Write {
+        if let results = await resultsBeforeLocking(batch) { return .init(results: results) }
         // Without a fallback, every claim must wait for Redis.
-        switch await mayFallBack ? breaker.run({ await writeUnderLock(batch) }) : writeUnderLock(batch) {
+        switch await mayFallBack && breaker.isOpen ? nil : writeUnderLock(batch) {
         case .success(let write):
-            // The repetition does not count as a try. It keeps its lease longer, so that slow writes eventually succeed.
-            var repetition: ClaimBatch = batch
-            repetition.stallFactor *= 4
-            let results: [StrategyResult] = zip(write.results, batch.members).map(Self.reportingLostLease)
-            return await decide(write.overtaken, of: repetition, replacing: results)
+            return .init(
+                results: zip(write.results, batch.members).map(Self.reportingLostLease), overtaken: write.overtaken)
         case .failure(let error) where !mayFallBack || error.code != .unavailable:
-            return batch.fail(with: error)
+            return .init(results: batch.fail(with: error))
         case .failure, nil:
             var results = await batch.send(by: .atomic)
             for index in results.indices { results[index].fellBack = true }
-            return results
+            return .init(results: results)
         }
-    }
-
-    /// Decides only the claims at these indices. The others keep their earlier results.
-    private func decide(_ indices: [Int], of batch: ClaimBatch, replacing earlier: [StrategyResult]) async
-        -> [StrategyResult]
-    {
-        guard !indices.isEmpty else { return earlier }
-        var results: [StrategyResult] = earlier
-        for (index, result) in zip(indices, await decide(batch.keeping(indices))) {
-            results[index] = result.following(earlier[index])
-        }
-        return results
     }
 
     /// The buckets whose carts a batch that does not wait must leave out.
@@ -126,10 +121,9 @@ final class LockedStrategy: BuiltInStrategy {
         switch batch.mode {
         case .wait:
             return (nil, options.wait)
-        // During an outage, a batch that waited would hold up those behind it, which may fall back at once.
+        // During an outage, a batch that waited would hold up those behind it.
         case .takeTurn(let limit) where !breaker.isOpen:
-            // Wait long enough for a stalled write to give up its lease.
-            let wait: Wait = .upTo(min(options.wait.budget, limit * 3 / 2))
+            let wait: Wait = .upTo(min(options.wait.budget, limit * BatchTimes.redisTurnMargin))
             // This name cannot collide, because no bucket's lock name begins with a single slash.
             return (await batchLocks.takeTurn(options.prefix + "/turn", wait: wait), wait)
         case .skip, .takeTurn:
@@ -150,13 +144,13 @@ final class LockedStrategy: BuiltInStrategy {
         return StrategyResult(.failure(lost), attempts: result.attempts)
     }
 
-    private func storeError(for error: (any Error)?, didWait: Bool) -> StoreError {
+    private func storeError(for error: (any Error)?, in batch: ClaimBatch) -> StoreError {
         guard let error = error as? LockError, error.code != .cancelled, !Task.isCancelled else {
             return StoreError(.cancelled, "The task was cancelled while it waited for the lock.")
         }
         // Regroup the claims instead of failing them: a single name may be the cause, and Redis may recover while each
         // item waits for its own lock.
-        guard didWait else { return error.code == .waitTimedOut ? .leftOutOfBatch : .unfitForBatch }
+        guard batch.mode == .wait else { return error.code == .waitTimedOut ? .leftOutOfBatch : .unfitForBatch }
         switch error.code {
         // The client has too many waiters only because Redis is not responding.
         case .overloaded where breaker.isOpen: return StoreError(.unavailable, error.message)
@@ -164,7 +158,7 @@ final class LockedStrategy: BuiltInStrategy {
         case .waitTimedOut: return StoreError(.busy, error.message)
         case .quorumUnreachable, .fencingUnavailable, .closed,
             .misconfigured where error.isLoginOutage && mayFallBack:
-            breaker.open()
+            breaker.open { [batchLocks, names = names(of: batch)] in await batchLocks.awaitNodes(for: names) }
             return StoreError(.unavailable, error.message)
         case .misconfigured where error.isLoginOutage: return .loginOutage(error.message)
         case .reentrant, .notHeld: return StoreError(.failed, error.message)

@@ -104,8 +104,9 @@ public struct Strategy: Sendable {
             /// The request goes to the store without the lock, as it would under ``Strategy/atomic``.
             ///
             /// This cannot oversell, because the lock only provides efficiency and ordering. The first requests of an
-            /// outage wait for ``Strategy/LockOptions/wait``. Once one of them has found Redis unreachable, only one
-            /// request at a time tries the lock, and the others go to the store without waiting.
+            /// outage wait for ``Strategy/LockOptions/wait``. Once one of them has found Redis unreachable, no
+            /// request waits. The strategy probes Redis every second, and takes locks again when that succeeds. Until then,
+            /// the log warns at most every 10 s. In a Cluster, one unreachable shard makes all items fall back.
             case fallback
         }
 

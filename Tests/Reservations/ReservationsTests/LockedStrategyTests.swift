@@ -1,3 +1,5 @@
+import InMemoryLogging
+import Logging
 import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
@@ -119,35 +121,35 @@ struct LockedStrategyTests {
         }
     }
 
-    @Test("While Redis is known to be down, one claim at a time probes it and the others fall back without waiting")
+    @Test("Once an outage is known, no buyer waits or logs a warning, and locks return without a buyer's help")
     func outage() async throws {
         try await LockTestBed.with { bed in
             let store = InMemoryReservationStore()
-            try await store.stockShirts()
-            bed.nodes[0].inject(.unreachable)
+            try await store.stockShirts(9)
+            let log = InMemoryLogHandler()
             var options = Strategy.LockOptions()
             options.whenUnavailable = .fallback
-            let strategy = Strategy.locked(bed.locks, options: options).implementation
-            let ended = Mutex<[Bool]>([])
-            let claim = { @Sendable (holder: String) in
-                let result = await strategy.claim(shirtClaim(by: holder), in: store)
-                ended.withLock { $0.append(result.fellBack) }
+            let service = try ReservationService(
+                store: store, configuration: .with(.locked(bed.locks, options: options)),
+                logger: Logger(label: "") { _ in log })
+            let start = ContinuousClock.now
+            var waits: [Duration] = []
+            bed.nodes[0].inject(.unreachable)
+            try await BatchClock.$source.withValue(bed.locks) {
+                for buyer in 0..<5 {
+                    let asked = bed.now
+                    _ = try await bed.advanceUntilDone {
+                        try await service.reserve([Line(.counted("shirt"))], for: "\(buyer)")
+                    }
+                    waits.append(bed.now - asked)
+                    if buyer == 3 { bed.nodes[0].heal() }
+                    await bed.advance(by: .seconds(2))
+                }
             }
-            try await bed.advanceUntilDone { await claim("ann") }
-            #expect(ended.withLock { $0 } == [true])
-            let tasks = ["bob", "cid", "dan"].map { holder in
-                Task(executorPreference: bed.executor) { await claim(holder) }
-            }
-            // The clock does not advance here, so only the claims that do not wait can finish.
-            await bed.settle()
-            #expect(ended.withLock { $0 } == [true, true, true])
-            bed.nodes[0].heal()
-            try await bed.advanceUntilDone { for task in tasks { await task.value } }
-            let others = ["eve", "flo"].map { holder in
-                Task(executorPreference: bed.executor) { await claim(holder) }
-            }
-            try await bed.advanceUntilDone { for task in others { await task.value } }
-            #expect(ended.withLock { $0 } == [true, true, true, false, false, false])
+            #expect(waits.map { $0 > .zero } == [true, false, false, false, false])
+            #expect(try await service.ledger().suffix(5).map { $0.fence > 0 } == [false, false, false, false, true])
+            let intervals = Int((.now - start) / .seconds(10))
+            #expect((1...1 + intervals).contains(log.entries.count { $0.level == .warning }))
         }
     }
 

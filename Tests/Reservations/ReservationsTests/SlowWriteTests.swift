@@ -16,26 +16,6 @@ struct SlowWriteTests {
         }
     }
 
-    @Test("A slow process requests no lease during its write or the gap after it, until a write is fast")
-    func pacing() {
-        let start = ContinuousClock.now
-        let at = { (milliseconds: Int) in start + .milliseconds(milliseconds) }
-        var pacer = WritePacer()
-        pacer.started(holdingBack: nil, at: at(0))
-        #expect(pacer.nextStart == nil)
-        pacer.finished(after: .milliseconds(800), stallTime: .milliseconds(500), at: at(800))
-        #expect(pacer.isInGap(at: at(899)) && !pacer.isInGap(at: at(900)))
-        pacer.started(holdingBack: [.counted("a")], at: at(900))
-        #expect(pacer.holdsBack([.counted("a")]) && !pacer.holdsBack([.counted("b")]))
-        pacer.started(holdingBack: nil, at: at(900))
-        #expect(pacer.holdsBack([.counted("b")]))
-        #expect(pacer.nextStart == at(1_800))
-        pacer.finished(after: .seconds(60), stallTime: .milliseconds(500), at: at(1_000))
-        #expect(pacer.nextStart == at(1_250))
-        pacer.finished(after: .milliseconds(200), stallTime: .milliseconds(500), at: at(1_100))
-        #expect(pacer.nextStart == nil && pacer.slowWriteTime == nil && !pacer.isInGap(at: at(1_100)))
-    }
-
     @Test("A process with slow writes causes no refusals, either for its own buyers or for those of another process")
     func slowProcessInRealTime() async throws {
         try await RedisTestServer.with { server in

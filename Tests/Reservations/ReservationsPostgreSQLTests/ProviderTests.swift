@@ -35,31 +35,12 @@ struct ProviderTests {
         _ body: (String) async throws -> Void
     ) async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
-        let (port, database) = (try LoopbackPort.findFree(), freshSchema())
+        let database = freshSchema()
         try await withClient { client in
             _ = try await client.run([Statement("CREATE DATABASE \(database)", isPrepared: false)], mayCommit: true)
             _ = try await client.query("ALTER DATABASE \(database) SET \(databaseSetting)")
         }
-        let command = { (folder: String) in
-            try write(
-                """
-                [databases]
-                shop = host=127.0.0.1 port=\(cluster.port) dbname=\(database) user=postgres
-                [pgbouncer]
-                listen_addr = 127.0.0.1
-                listen_port = \(port)
-                unix_socket_dir =
-                auth_type = any
-                pool_mode = transaction
-                default_pool_size = \(size)
-
-                """, to: "\(folder)/pgbouncer.ini")
-            let program = access("/usr/sbin/pgbouncer", X_OK) == 0 ? "/usr/sbin/pgbouncer" : "pgbouncer"
-            return [program, "\(folder)/pgbouncer.ini"] + (getuid() == 0 ? ["-u", "nobody"] : [])
-        }
-        try await beside(command, until: "process up") { _ in
-            try await body("postgresql://postgres@127.0.0.1:\(port)/shop")
-        }
+        try await TestPooler.with(size: size, server: Int(cluster.port), database: database, body)
     }
 
     @Test("Behind a pooler, an application can confirm in its own transaction")

@@ -9,7 +9,7 @@ import ReservationsSQLite
 ///
 /// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items,
 /// processes, and options. The options are `limit` for a limit per buyer, `confirm` or `pay` to sell each hold, `consume` to read the feed,
-/// `zipf` for items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
+/// `bystander` for a buyer of an unrelated item, `zipf` for items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
 @main
 struct Main {
     private struct Failure: Error {
@@ -75,13 +75,36 @@ struct Main {
     ) async throws {
         // The warm-up opens the connections and creates the query plans.
         let warmUp = try await buy(demand, from: service, buyers: min(buyers, 32), seconds: 0.3)
+        let unrelated: BucketState = try await service.restock(
+            .counted("unrelated"), by: 100_000, actor: "stock", key: "\(ReservationID.make())")
+        // Only the first process has one, so that the bystander adds little load.
+        let hasBystander: Bool = demand.options.contains("bystander") && unrelated.capacity == 100_000
         try await meet(processes, at: "start", in: service)
+        async let waits: [Duration] = browse(unrelated.bucket, in: service, seconds: hasBystander ? seconds : 0)
         let start = ContinuousClock.now
         let tally = try await buy(demand, from: service, buyers: buyers, seconds: seconds)
         report(tally, seconds: (ContinuousClock.now - start) / .seconds(1))
+        if case let waits = try await waits.sorted(), let longest = waits.last {
+            print("bystander_p50_ms", waits[waits.count / 2] / .milliseconds(1))
+            print("bystander_max_ms", longest / .milliseconds(1))
+        }
         try await service.restock(
             .counted("answered"), by: warmUp.units + tally.units, actor: "stock", key: "\(ReservationID.make())")
         try await meet(processes, at: "end", in: service)
+    }
+
+    /// Holds one unit at a time, with pauses, and returns how long each hold took.
+    private static func browse(_ bucket: Bucket, in service: ReservationService, seconds: Double) async throws
+        -> [Duration]
+    {
+        let end: ContinuousClock.Instant = .now + .seconds(seconds)
+        var waits: [Duration] = []
+        while case let start = ContinuousClock.now, start < end {
+            _ = try await service.reserve([Line(bucket)], for: "bystander \(waits.count)", key: "click")
+            waits.append(.now - start)
+            try await Task.sleep(for: .milliseconds(20))
+        }
+        return waits
     }
 
     private static func open(_ place: String) async throws -> any ReservationStore {

@@ -18,7 +18,8 @@ enum Figure {
         "killed_holder_ms": "after a killed holder's time in ms", "refused_p99_us": "refused p99 us",
         "longest_us": "longest us", "release_p50_us": "release p50 us",
         "share_of_ideal": "changes of owner to ideal", "holds_to_ideal": "holds to ideal",
-        "ratio_to_best_peer": "to the fastest other library", "greatest_lag_ms": "greatest lag, ms",
+        "ratio_to_best_peer": "to the fastest other library", "bystander_p50_ms": "unrelated buyer, median ms",
+        "bystander_max_ms": "unrelated buyer, longest ms", "greatest_lag_ms": "greatest lag, ms",
         "failed_percent": "failed %", "peak_mib": "peak MiB",
     ]
 

@@ -24,6 +24,8 @@ struct ShopWorkload {
         case distant
         /// PostgreSQL, where another transaction keeps the five rarest items locked.
         case blocked
+        /// PostgreSQL behind PgBouncer, with four connections for all processes.
+        case pooled
     }
 
     /// The rate is the sum over all processes, the failures are their mean, and the rest is from the worst process.
@@ -55,6 +57,10 @@ struct ShopWorkload {
         } + [
             carts("4 processes", processes: 4, options: ["confirm"], strategies: ["pessimistic", "optimistic"]),
             carts("SQLite, 1 process", processes: 1, options: ["confirm"], store: .sqlite),
+            carts("pooler, 16 processes", processes: 16, options: ["confirm", "bystander"], store: .pooled),
+            Situation(
+                title: "one item, pooler, 16 processes", buyers: 512, items: 1, processes: 16, options: ["bystander"],
+                store: .pooled),
         ]
 
     /// An older version may lack these calls.
@@ -183,8 +189,14 @@ struct ShopWorkload {
                 [places[1], context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init) + situation.options
             async let blocked: Void = Self.block(situation, for: options.seconds, in: cluster)
             figures[index] = try await OwnFolder.with("store") { folder in
-                let store: String = situation.store == .sqlite ? folder + "/shop.db" : places[0]
-                return try await Self.figures(of: situation.processes, program, [store] + arguments)
+                let sell: (String) async throws -> Figures = {
+                    try await Self.figures(of: situation.processes, program, [$0] + arguments)
+                }
+                switch situation.store {
+                case .sqlite: return try await sell(folder + "/shop.db")
+                case .pooled: return try await TestPooler.with(size: 4, server: URL(string: places[0])?.port ?? 0, sell)
+                case .postgreSQL, .distant, .blocked: return try await sell(places[0])
+                }
             }
             try await blocked
             // Else the next round would pay for the vacuum of these tables.

@@ -77,8 +77,10 @@ public struct Strategy: Sendable {
 
     /// Creates a strategy that takes a distributed lock on all buckets of a cart, and writes under its fencing token.
     ///
-    /// Choose this strategy if many processes share few database connections, because a request does not occupy a
-    /// connection while it waits for the lock. If a process is paused past its lease and another one writes in the
+    /// Choose this strategy for an item whose flash sale would otherwise take all of your few database connections. It
+    /// is slower than ``atomic``, but a request occupies no connection while it waits for the lock.
+    ///
+    /// If a process is paused past its lease and another one writes in the
     /// meantime, the store refuses the stale token, and the strategy retries under a new lease.
     ///
     /// A cart may have as many buckets as `RedisLocks.Configuration.maximumNamesPerLock` allows (16 by default). A

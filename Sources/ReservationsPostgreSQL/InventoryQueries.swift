@@ -80,7 +80,7 @@ struct InventoryQueries {
                 _ = try await transaction.run([setTimeout, Statement(Self.lockStock, ["\(isConditional && !dryRun)"])])
                 if isConditional {
                     let stored = try await Self.read(conditionsOf: terms, hasSeating: hasSeating, in: transaction)
-                    if let error = Self.failedCondition(of: terms, levels, in: stored[...]) { return .failure(error) }
+                    if let error = Self.failedCondition(of: terms, levels, in: stored) { return .failure(error) }
                 }
                 let rows: Rows = try await transaction.fetch(sql, arguments, pageSize: 1_000)
                 if !further.isEmpty, Self.wasApplied(levels, rows) { _ = try await transaction.run(further) }
@@ -95,27 +95,26 @@ struct InventoryQueries {
 
     /// Reads the terms, and the seats of each condition that includes them.
     private static func read(conditionsOf terms: [ItemTerms], hasSeating: Bool, in transaction: Transaction)
-        async throws(DatabaseError) -> [Rows]
+        async throws(DatabaseError) -> (terms: Rows, seats: Rows?)
     {
         let sql: String = "\(itemStates(hasWindows: hasSeating)) WHERE item = ANY ($1)"
-        var results: [Rows] = [try await transaction.fetch(sql, [Statement.array(terms.map(\.item))], pageSize: 25)]
-        for hall in terms where hasSeating && hall.condition?.includesSeats == true {
-            results.append(try await transaction.fetch(SeatQueries.seats, [hall.item], pageSize: 250))
-        }
-        return results
+        let stored: Rows = try await transaction.fetch(query: sql, [Statement.array(terms.map(\.item))])
+        let halls: [String] = terms.filter { $0.condition?.includesSeats == true }.map(\.item)
+        guard hasSeating, !halls.isEmpty else { return (stored, nil) }
+        return (stored, try await transaction.fetch(query: SeatQueries.seats, [Statement.array(halls)]))
     }
 
-    private static func failedCondition(of terms: [ItemTerms], _ levels: [StockLevel], in results: ArraySlice<Rows>)
-        -> StoreError?
-    {
+    private static func failedCondition(
+        of terms: [ItemTerms], _ levels: [StockLevel], in results: (terms: Rows, seats: Rows?)
+    ) -> StoreError? {
         do throws(StoreError) {
-            var results = results
-            let stored = try results.popFirst()?.map(itemState).map { (Bucket.counted($0.terms.item), $0.terms) } ?? []
+            let stored = try results.terms.map(itemState).map { (Bucket.counted($0.terms.item), $0.terms) }
             let byItem = Dictionary(stored) { first, _ in first }
+            let allSeats: [ItemSeat] = try results.seats.map(SeatQueries.seats(in:)) ?? []
+            let halls: [Bucket: [ItemSeat]] = Dictionary(grouping: allSeats) { .counted($0.item) }
             for (index, new) in terms.enumerated() {
                 guard let condition = new.condition else { continue }
-                let seats: [Seat]? =
-                    try condition.includesSeats ? results.popFirst().map(SeatQueries.seats(in:)) ?? [] : nil
+                let seats: [Seat]? = condition.includesSeats ? halls[.counted(new.item), default: []].map(\.seat) : nil
                 try condition.check(new, at: index, levels: levels, stored: byItem[.counted(new.item)], seats: seats)
             }
             return nil

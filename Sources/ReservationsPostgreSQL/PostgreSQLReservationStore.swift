@@ -354,7 +354,7 @@ extension PostgreSQLReservationStore: OrderStore, InventoryStore, SeatingStore {
 
     /// Reads all seats of an item with their locations. See `SeatingStore.seats(ofItem:)`.
     public func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
-        try await SeatQueries(store: self).seats(ofItem: item)
+        try await seats(ofItems: [item], after: nil, limit: .max).map(\.seat)
     }
 
     /// Reads which seats of an item are free, or which have changed since a cursor.
@@ -427,6 +427,13 @@ extension PostgreSQLReservationStore: OrderStore, InventoryStore, SeatingStore {
     public func termsVersion() async throws(StoreError) -> String {
         try await read("SELECT string_agg(version::text, ' ' ORDER BY kind) FROM reservation_terms_version", [])[0, 0]
             ?? ""
+    }
+}
+
+extension PostgreSQLReservationStore: BulkReadingStore {
+    package func seats(ofItems items: [String], after last: Bucket?, limit: Int) async throws(StoreError) -> [ItemSeat]
+    {
+        try await SeatQueries(store: self).seats(ofItems: items, after: last, limit: limit)
     }
 }
 

@@ -4,29 +4,34 @@ import Reservations
 struct SeatQueries {
     let store: PostgreSQLReservationStore
 
-    func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
+    func seats(ofItems items: [String], after last: Bucket?, limit: Int) async throws(StoreError) -> [ItemSeat] {
         // Until its owner has migrated the schema, seats have only labels.
-        guard try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil else {
-            let labels = try await store.read("SELECT label FROM bucket WHERE item = $1 AND kind = 'seat'", [item])
-            return labels.values.compactMap { $0.map { Seat($0) } }
-        }
-        return try await Self.seats(in: store.read(Self.seats, [item]))
+        let hasLocations: Bool = try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil
+        let sql: String = """
+            \(hasLocations ? Self.seats : Self.labels) AND b.item >= $2 AND (b.item, b.label) > ($2, $3)
+            ORDER BY b.item, b.label LIMIT $4
+            """
+        let parameters: [String?] = [Statement.array(items), last?.item ?? "", last?.label ?? "", Answers.limit(limit)]
+        return try await Self.seats(in: store.readInIndexOrder(sql, parameters))
     }
 
+    private static let labels: String =
+        "SELECT b.label, NULL, b.item FROM bucket b WHERE b.item = ANY ($1) AND b.kind = 'seat'"
+
     static let seats: String = """
-        SELECT b.label, s.section, s.row_name, s.number, s.place, s.row_order, s.rank FROM bucket b
+        SELECT b.label, s.section, s.row_name, s.number, s.place, s.row_order, s.rank, b.item FROM bucket b
         LEFT JOIN LATERAL (SELECT * FROM reservation_seat x WHERE x.item = b.item AND x.label = b.label OFFSET 0) s ON true
-        WHERE b.item = $1 AND b.kind = 'seat'
+        WHERE b.item = ANY ($1) AND b.kind = 'seat'
         """
 
-    static func seats(in rows: Rows) throws(StoreError) -> [Seat] {
+    static func seats(in rows: Rows) throws(StoreError) -> [ItemSeat] {
         try rows.map { (row) throws(StoreError) in
-            guard let label = row[0] else { throw .unexpectedResult }
-            guard let section = row[1], let name = row[2] else { return Seat(label) }
+            guard let label = row[0], let item = row[row.count - 1] else { throw .unexpectedResult }
+            guard let section = row[1], let name = row[2] else { return ItemSeat(item: item, seat: Seat(label)) }
             let location = SeatLocation(
                 section: section, row: name, position: Int(try Answers.number(row[4])), number: row[3],
                 rowOrder: Int(try Answers.number(row[5])), rank: row[6].flatMap { Int($0) })
-            return Seat(label, location: location)
+            return ItemSeat(item: item, seat: Seat(label, location: location))
         }
     }
 

@@ -9,6 +9,12 @@ extension PostgreSQLReservationStore {
         return found.belongs(to: holder) ? found : nil
     }
 
+    package func reservations(_ ids: [ReservationID]) async throws(StoreError) -> [Reservation] {
+        let rows: Rows = try await read(
+            "SELECT reservation_json(id) FROM unnest($1::uuid[]) id", [Statement.array(ids.map(\.description))])
+        return try rows.values.filter { $0 != nil }.map(Answers.reservation)
+    }
+
     private static let columns = "b.kind, b.item, b.label, b.night, b.capacity, b.held, b.sold, b.version, b.fence"
 
     /// Reads the counters of the given buckets in one query. See `ReservationStore.states(of:)`.
@@ -39,6 +45,19 @@ extension PostgreSQLReservationStore {
             WHERE b.item = $1 AND (b.item, b.label, b.night) > ($2, $3, $4)
             ORDER BY b.item, b.label, b.night LIMIT $5
             """, [item, last.item, last.label, last.night, Answers.limit(limit)])
+    }
+
+    package func states(ofItems items: [String], after last: Bucket?, limit: Int) async throws(StoreError)
+        -> [BucketState]
+    {
+        // With `item >= $2`, the index scan skips the items of earlier pages.
+        let rows: Rows = try await readInIndexOrder(
+            """
+            SELECT \(Self.columns) FROM bucket b
+            WHERE b.item = ANY ($1) AND b.item >= $2 AND (b.item, b.label, b.night) > ($2, $3, $4)
+            ORDER BY b.item, b.label, b.night LIMIT $5
+            """, [Statement.array(items), last?.item ?? "", last?.label ?? "", last?.night ?? "", Answers.limit(limit)])
+        return try rows.map { (row) throws(StoreError) in try Answers.state(row[...]) }
     }
 
     /// Reads a page of the names of the items that have buckets. See `ReservationStore.items(after:limit:)`.

@@ -149,15 +149,13 @@ public struct Inventory: Sendable {
     }
 
     private func checkNames(of update: StockUpdate) async throws(ReservationError) {
-        let flaw = try await caller.withRetry { () async throws(StoreError) in
-            try await service.names.flaw(among: update.buckets)
+        if let flaw = try await service.names.flaw(among: update.buckets, through: caller) {
+            throw .invalid(update.pointer(to: flaw.index), flaw.wording)
         }
-        if let flaw { throw .invalid(update.pointer(to: flaw.index), flaw.wording) }
-        for item in update.locatedItems.map(\.item) {
-            let store = try caller.store(as: (any SeatingStore).self)
-            let stored = try await caller.withRetry { () async throws(StoreError) in try await store.seats(ofItem: item)
-            }
-            try update.checkLocations(of: item, stored: stored)
+        let halls: [(item: String, indices: [Int])] = update.locatedItems
+        let seats: [[Seat]] = try await BulkReader(withinCallOf: caller).seats(ofItems: halls.map(\.item))
+        for (hall, stored) in zip(halls, seats) {
+            try update.checkLocations(of: hall.item, at: hall.indices, stored: stored)
         }
     }
 

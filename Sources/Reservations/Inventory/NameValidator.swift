@@ -34,31 +34,45 @@ actor NameValidator {
 
     /// Returns the first flaw among many buckets, which may also be twins of each other. Each list of existing names is
     /// read at most once, and only if there is a new name to check.
-    nonisolated func flaw(among buckets: [Bucket]) async throws(StoreError) -> (index: Int, wording: Wording)? {
+    nonisolated func flaw(among buckets: [Bucket], through caller: StoreCaller) async throws(ReservationError)
+        -> (index: Int, wording: Wording)?
+    {
         let doubtful = buckets.filter { Self.isDoubtful($0.item) || Self.isDoubtful($0.label) }
-        var existing: Set<Bucket> = []
-        for start in stride(from: 0, to: doubtful.count, by: 10_000) {
-            existing.formUnion(try await store.states(of: Array(doubtful[start...].prefix(10_000))).map(\.bucket))
+        let (existing, items) = try await caller.withRetry { () async throws(StoreError) in
+            try await lookUp(doubtful)
         }
-        var existingItems = Set(existing.map { Bucket.counted($0.item) })
-        var listings: [Bucket?: [String: [String]]] = [:]
+        var listings: [Bucket?: [String: [String]]] = [nil: Dictionary(grouping: items) { $0 }]
+        let halls: [String] = doubtful.filter { Self.isDoubtful($0.label) && !existing.contains($0) }.map(\.item)
+        try await BulkReader(withinCallOf: caller).forEachState(ofItems: halls) {
+            listings[.counted($0.bucket.item), default: [:]][$0.bucket.label, default: []].append($0.bucket.label)
+        }
         for (index, bucket) in buckets.enumerated() where !existing.contains(bucket) {
-            if Self.isDoubtful(bucket.item), listings[nil] == nil, !existingItems.contains(.counted(bucket.item)),
-                try await !store.states(ofItem: bucket.item, after: nil, limit: 1).isEmpty
-            {
-                existingItems.insert(.counted(bucket.item))
-            }
             for (name, item) in [(bucket.item, nil), (bucket.label, Bucket.counted(bucket.item))]
-            where Self.isDoubtful(name) && (item != nil || !existingItems.contains(.counted(name))) {
-                if listings[item] == nil { listings[item] = Dictionary(grouping: try await names(in: item)) { $0 } }
+            where Self.isDoubtful(name) {
                 let spellings = listings[item]?[name] ?? []
                 if spellings.contains(where: name.hasSameBytes) { continue }
                 if let flaw = Self.space(around: name) { return (index, flaw) }
                 if let other = spellings.first { return (index, Self.twins(name, other)) }
-                listings[item]?[name] = [name]
+                listings[item, default: [:]][name] = [name]
             }
         }
         return nil
+    }
+
+    /// Returns the buckets that exist, and their items. If a doubtful item may be new, it returns all items of the store.
+    private nonisolated func lookUp(_ buckets: [Bucket]) async throws(StoreError) -> (Set<Bucket>, [String]) {
+        var existing: Set<Bucket> = []
+        for start in stride(from: 0, to: buckets.count, by: 10_000) {
+            existing.formUnion(try await store.states(of: Array(buckets[start...].prefix(10_000))).map(\.bucket))
+        }
+        let items: Set<Bucket> = Set(buckets.filter { Self.isDoubtful($0.item) }.map { .counted($0.item) })
+        let unknown: Set<Bucket> = items.subtracting(existing.map { .counted($0.item) })
+        // In a large store, a few lookups are faster than the whole list.
+        var needsList: Bool = unknown.count > 10
+        for item in unknown where !needsList {
+            needsList = try await store.states(ofItem: item.item, after: nil, limit: 1).isEmpty
+        }
+        return (existing, needsList ? try await names(in: nil) : items.map(\.item))
     }
 
     private static func isDoubtful(_ name: String) -> Bool { space(around: name) != nil || mayHaveTwin(name) }

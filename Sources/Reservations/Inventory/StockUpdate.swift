@@ -35,13 +35,16 @@ struct StockUpdate {
         }
     }
 
-    /// The items that get locations.
-    var locatedItems: Set<Bucket> { Set(levels.filter { $0.location != nil }.map { .counted($0.bucket.item) }) }
+    /// The items that get locations, each with the indices of those levels.
+    var locatedItems: [(item: String, indices: [Int])] {
+        let located: [Int] = levels.indices.filter { levels[$0].location != nil }
+        return Dictionary(grouping: located) { Bucket.counted(levels[$0].bucket.item) }.map { ($0.key.item, $0.value) }
+    }
 
     /// Checks that no two seats of an item end up in one place.
-    func checkLocations(of item: String, stored: [Seat]) throws(ReservationError) {
-        let located = levels.enumerated().filter { $1.location != nil && $1.bucket.item.hasSameBytes(as: item) }
-        let moved = Set(located.map(\.element.bucket))
+    func checkLocations(of item: String, at indices: [Int], stored: [Seat]) throws(ReservationError) {
+        let located: [(index: Int, level: StockLevel)] = indices.map { ($0, levels[$0]) }
+        let moved = Set(located.map(\.level.bucket))
         var occupants: [SeatLocation: String] = [:]
         for seat in stored where !moved.contains(.seat(item, seat.label)) {
             if let location = seat.location { occupants[location.spot] = seat.label }

@@ -253,6 +253,16 @@ package struct Transaction: Sendable {
         return Rows(columnCount: page.columnCount, values: values, affected: 0)
     }
 
+    /// Like ``fetch(_:_:pageSize:)``, for rows whose size varies widely. It runs the query twice, so that must only read.
+    func fetch(query: String, _ parameters: [String?]) async throws(DatabaseError) -> Rows {
+        let widest: Rows = try await run("SELECT max(octet_length(t::text)) FROM (\(query)) t", parameters)
+        let bytesPerPage: Int = 64_000
+        let framingPerRow: Int = 40
+        let bytesPerRow: Int = (widest[0, 0].flatMap { Int($0) } ?? 0) + framingPerRow
+        // Even 25 of the widest rows, which are terms of 4 KB, fit into a socket.
+        return try await fetch(query, parameters, pageSize: max(bytesPerPage / bytesPerRow, 25))
+    }
+
     /// A connection that breaks from here on leaves the effect unknown.
     fileprivate func commit() async throws(DatabaseError) {
         let results = try await client.run([Statement("COMMIT")], on: connection, mayCommit: true, timeout: timeout)

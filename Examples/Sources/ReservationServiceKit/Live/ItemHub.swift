@@ -26,6 +26,7 @@ package actor ItemHub: Service {
         var listeners: [Int: AsyncStream<Event>.Continuation] = [:]
 
         var version: Int64 { totals.version }
+        var isLarge: Bool { states.count > StockReader.fewBuckets }
     }
 
     private let stock: StockReader
@@ -62,7 +63,12 @@ package actor ItemHub: Service {
         streams.insert(number)
         continuation.onTermination = { _ in Task { await self.leave(names, number) } }
         do {
-            for item in names { try await join(item, number, continuation, names.count == 1 ? lastVersion : nil) }
+            try await watch(names, for: number)
+            for item in names {
+                items[item]?.listeners[number] = continuation
+                guard let watched = items[item] else { continue }
+                continuation.yield(.text(greeting(item, watched, names.count == 1 ? lastVersion : nil)))
+            }
         } catch {
             leave(names, number)
             throw error
@@ -70,22 +76,18 @@ package actor ItemHub: Service {
         return stream
     }
 
-    private func join(
-        _ item: String, _ number: Int, _ continuation: AsyncStream<Event>.Continuation, _ lastVersion: Int64?
-    ) async throws {
-        if items[item] == nil {
-            let states = try await stock.states(of: item)
-            // The hub may have closed meanwhile, or this listener may have been disconnected from an item that it
-            // joined earlier.
-            guard streams.contains(number) else { throw Problem(.tooManyStreams, retryAfter: .seconds(3)) }
-            let totals = StockTotals(states)
-            // Another caller may have added it meanwhile.
-            if items[item] == nil {
-                items[item] = Watched(states: states, since: totals.version, totals: totals)
-            }
+    /// Returns when all these items are watched. Other listeners may add and remove items during a read.
+    private func watch(_ names: [String], for number: Int) async throws {
+        var read: [String: [BucketState]] = [:]
+        while case let missing = names.filter({ items[$0] == nil && read[$0] == nil }), !missing.isEmpty {
+            for (item, states) in zip(missing, try await stock.states(of: missing)) { read[item] = states }
         }
-        items[item]?.listeners[number] = continuation
-        if let watched = items[item] { continuation.yield(.text(greeting(item, watched, lastVersion))) }
+        // The hub may have closed meanwhile.
+        guard streams.contains(number) else { throw Problem(.tooManyStreams, retryAfter: .seconds(3)) }
+        for (item, states) in read where items[item] == nil {
+            let totals = StockTotals(states)
+            items[item] = Watched(states: states, since: totals.version, totals: totals)
+        }
     }
 
     private func leave(_ names: [String], _ number: Int) {
@@ -120,21 +122,21 @@ package actor ItemHub: Service {
     }
 
     private func round(isHeartbeat: Bool) async {
+        let small: [String] = items.filter { !$0.value.isLarge }.keys.sorted()
+        // If the store is unavailable, the next round tries again.
+        for (item, states) in zip(small, (try? await stock.states(of: small)) ?? []) { publish(item, states) }
         for item in items.keys.sorted() {
-            await look(at: item)
+            if items[item]?.isLarge == true { await look(at: item) }
             if isHeartbeat { send(.heartbeat, to: item) }
         }
     }
 
     private func look(at item: String) async {
         let start = ContinuousClock.now
-        // If the store is unavailable, the next round tries again.
         guard let due = items[item]?.restsUntil, due <= start, let states = try? await stock.states(of: item) else {
             return
         }
-        if states.count > StockReader.fewBuckets {
-            items[item]?.restsUntil = start + min((.now - start) * 5, .seconds(10))
-        }
+        items[item]?.restsUntil = start + min((.now - start) * 5, .seconds(10))
         publish(item, states)
     }
 

@@ -26,6 +26,15 @@ package final class ByteRelay: Sendable {
         stop()
     }
 
+    /// Returns what the clients have sent while `body` ran, with one element for each round trip.
+    package func requests(during body: () async throws -> Void) async rethrows -> [String] {
+        var requests: [[UInt8]] = []
+        loop.change { $0.requests = [] }
+        try await body()
+        loop.change { requests = $0.requests.take() ?? [] }
+        return requests.map { String(decoding: $0, as: UTF8.self) }
+    }
+
     /// No byte passes once this has returned.
     package func cut(_ cut: Cut) {
         loop.change { state in
@@ -55,6 +64,8 @@ extension ByteRelay {
     private struct Link {
         var sockets: [CInt]
         var unsent: [ArraySlice<UInt8>] = [[], []]
+        /// What the client has sent since the latest response, while requests are recorded.
+        var request: [UInt8] = []
 
         var isOver: Bool { sockets.allSatisfy { $0 < 0 } }
 
@@ -66,13 +77,21 @@ extension ByteRelay {
             sockets[side] = -1
         }
 
-        mutating func pump(isSilent: Bool, through buffer: inout [UInt8]) {
+        mutating func pump(isSilent: Bool, through buffer: inout [UInt8], recording requests: inout [[UInt8]]?) {
             for side in 0...1 where sockets[side] >= 0 {
                 let count = recv(sockets[side], &buffer, buffer.count, 0)
                 if count > 0 { unsent[1 - side] += buffer[..<count] }
+                if count > 0, side == 0, requests != nil { request += buffer[..<count] }
+                if count > 0, side == 1, !request.isEmpty {
+                    requests?.append(request)
+                    request = []
+                }
                 if count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR) { close(side) }
             }
-            guard !isSilent else { return unsent = [[], []] }
+            guard !isSilent else {
+                unsent = [[], []]
+                return
+            }
             for side in 0...1 where sockets[side] >= 0 {
                 if !unsent[side].isEmpty {
                     unsent[side] = unsent[side].dropFirst(max(0, POSIX.trySend(unsent[side], to: sockets[side])))
@@ -86,6 +105,7 @@ extension ByteRelay {
         var links: [Link] = []
         var cut: Cut?
         var isStopping = false
+        var requests: [[UInt8]]?
 
         mutating func resetAll() {
             for index in links.indices {
@@ -137,7 +157,9 @@ extension ByteRelay {
             _ = read(wakeUp.read, &buffer, buffer.count)
             admit(&state)
             let isSilent = state.cut == .silent
-            for index in state.links.indices { state.links[index].pump(isSilent: isSilent, through: &buffer) }
+            for index in state.links.indices {
+                state.links[index].pump(isSilent: isSilent, through: &buffer, recording: &state.requests)
+            }
             state.links.removeAll(where: \.isOver)
             var entries = [listener, wakeUp.read].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
             for link in state.links {

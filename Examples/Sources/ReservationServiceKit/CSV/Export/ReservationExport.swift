@@ -1,5 +1,5 @@
 import Foundation
-import Reservations
+@_spi(ReservationService) import Reservations
 
 /// Reservations as CSV, newest first, with one row for each of their lines.
 package struct ReservationExport: Sendable {
@@ -29,14 +29,15 @@ package struct ReservationExport: Sendable {
         var cursor: ReservationID?
         repeat {
             let page = try await orders.find(query, after: cursor, limit: pageSize)
-            for reservation in page.reservations { text += try await rows(of: reservation) }
+            let successors: [ReservationID?: Reservation] = try await successors(of: page.reservations)
+            for sale in page.reservations { text += rows(of: sale, successor: successors[sale.replacedBy]) }
             try await output(text)
             text = ""
             cursor = page.next
         } while cursor != nil
     }
 
-    private func rows(of reservation: Reservation) async throws -> String {
+    private func rows(of reservation: Reservation, successor: Reservation?) -> String {
         let order = [
             reservation.id.description, reservation.state.rawValue, writer.cell(reservation.holder),
             writer.cell(reservation.reference ?? ""),
@@ -44,7 +45,6 @@ package struct ReservationExport: Sendable {
         let times: [Date?] = [reservation.createdAt, reservation.expiresAt, reservation.resolvedAt]
         let links: [ReservationID?] = [reservation.replaces, reservation.replacedBy]
         let history: [String] = times.map { $0?.ISO8601Format() ?? "" } + links.map { $0?.description ?? "" }
-        let successor = try await successor(of: reservation)
         let isExchanged = successor?.isExchange ?? false
         let outcome = isExchanged ? "exchanged" : reservation.replacedBy == nil ? reservation.state.rawValue : "changed"
         // A partial return or an exchange ends the whole reservation, but the units in its successor were not given
@@ -59,9 +59,9 @@ package struct ReservationExport: Sendable {
         }.joined()
     }
 
-    /// The reservation that replaced a sale after a partial return or an exchange.
-    private func successor(of reservation: Reservation) async throws -> Reservation? {
-        guard reservation.state == .returned, let id = reservation.replacedBy else { return nil }
-        return try await orders.reservation(id)
+    /// The reservations that replaced sales after a partial return or an exchange, by their own ids.
+    private func successors(of reservations: [Reservation]) async throws -> [ReservationID?: Reservation] {
+        let ids: [ReservationID] = reservations.filter { $0.state == .returned }.compactMap(\.replacedBy)
+        return try await BulkReader(orders).reservations(ids).reduce(into: [:]) { $0[$1.id] = $1 }
     }
 }

@@ -1,4 +1,4 @@
-import Reservations
+@_spi(ReservationService) import Reservations
 
 /// Writes capacities and terms as a stock file. Importing that file again changes nothing.
 package struct StockExport {
@@ -26,21 +26,27 @@ package struct StockExport {
         let hasImports = stored.states.values.contains { $0.terms.kind != nil }
         let ids = stored.ids.filter { wanted == nil || $0 == wanted }
         var layouts: [String: SeatLayout] = [:]
-        for id in ids where stored.states[id]?.terms.kind ?? .seat == .seat {
-            let seats = try await service.inventory.seats(of: id).filter { $0.location != nil }
+        let reader: BulkReader = BulkReader(service)
+        let halls: [String] = ids.filter { stored.states[$0]?.terms.kind ?? .seat == .seat }
+        var seatCounts: [String: Int] = [:]
+        for (id, allSeats) in zip(halls, try await reader.seats(ofItems: halls)) {
+            seatCounts[id] = allSeats.count
+            let seats = allSeats.filter { $0.location != nil }
             if !seats.isEmpty { layouts[id] = SeatLayout(seats) }
         }
         let hasWindows = ids.contains { stored.states[$0]?.terms.window ?? SaleWindow() != SaleWindow() }
         let columns =
             Self.columns + (hasWindows ? [.opens, .closes] : []) + (layouts.isEmpty ? [] : StockColumn.layoutColumns)
         var text = writer.header(columns.map(\.rawValue))
-        var result = (written: 0, omitted: 0)
-        for id in ids {
+        let listed: [String] = ids.filter { stored.states[$0]?.terms.kind != nil || !hasImports }
+        var result = (written: 0, omitted: ids.count - listed.count)
+        var page: ArraySlice<[BucketState]> = []
+        for (index, id) in listed.enumerated() {
+            if page.isEmpty {
+                page = try await reader.states(ofItems: Self.firstPage(of: listed[index...], seatCounts))[...]
+            }
             let terms = stored.states[id]?.terms ?? ItemTerms(id)
-            let isWanted = terms.kind != nil || !hasImports
-            let buckets =
-                isWanted
-                ? try await service.allBuckets(of: id).filter { $0.bucket.kind == terms.kind ?? $0.bucket.kind } : []
+            let buckets = page.removeFirst().filter { $0.bucket.kind == terms.kind ?? $0.bucket.kind }
             // A file cannot give an item two kinds.
             guard Set(buckets.map(\.bucket.kind)).count == 1 else {
                 result.omitted += 1
@@ -54,6 +60,17 @@ package struct StockExport {
         }
         try await output(text)
         return result
+    }
+
+    /// Large halls get short pages, to limit the memory.
+    private static func firstPage(of ids: ArraySlice<String>, _ seatCounts: [String: Int]) -> [String] {
+        var page: [String] = []
+        var seats: Int = 0
+        for id in ids.prefix(1_000) where seats < 50_000 {
+            page.append(id)
+            seats += seatCounts[id] ?? 0
+        }
+        return page
     }
 
     /// Adds the names and strategies of the demo's items, which are not in the store.

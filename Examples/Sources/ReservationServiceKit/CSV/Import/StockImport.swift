@@ -1,5 +1,5 @@
 import Foundation
-import Reservations
+@_spi(ReservationService) import Reservations
 
 /// Updates a store to match a stock file, in one transaction.
 package struct StockImport {
@@ -70,14 +70,21 @@ package struct StockImport {
         var refusal = file.refusal
         var updates: [ItemUpdate] = []
         let groups = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }
+        let ids: [String] = groups.keys.filter(items.isStored)
+        let reader: BulkReader = BulkReader(service)
+        let storedBuckets: [String: [BucketState]] = Dictionary(
+            uniqueKeysWithValues: zip(ids, try await reader.states(ofItems: ids)))
+        let halls: [String] = storedBuckets.filter { $0.value.contains { $0.bucket.kind == .seat } }.map(\.key)
+        let storedSeats: [String: [Seat]] = Dictionary(
+            uniqueKeysWithValues: zip(halls, try await reader.seats(ofItems: halls)))
         for (id, rows) in groups.sorted(by: { $0.value[0].number < $1.value[0].number }) {
             let isStored = items.isStored(id)
             if !isStored, let doubt = rows[0].doubts[.item], rows.allSatisfy({ $0.doubts[.item] != nil }) {
                 refusal.addGuess(row: rows[0].number, .item, doubt)
             }
             if let flaw = items.flaw(of: id, row: rows[0].number) { refusal.add(row: rows[0].number, .item, flaw) }
-            let buckets = isStored ? try await service.allBuckets(of: id) : []
-            let seats = buckets.contains { $0.bucket.kind == .seat } ? try await service.inventory.seats(of: id) : []
+            let buckets = storedBuckets[id] ?? []
+            let seats = storedSeats[id] ?? []
             // The first import withdraws the demo's seats.
             let withdrawn =
                 stored.states[id]?.terms.kind == nil ? Catalogue.demo.item(id)?.stock.map(\.bucket.label) : nil

@@ -37,13 +37,38 @@ struct ObservabilityTests {
         }
     }
 
-    @Test("Acquires, releases, waits, losses and node outcomes are counted")
+    /// Runs in its own process, because the releases of other suites would count, too.
+    @Test("A release is counted once, with the time of its hold")
+    func releases() async {
+        await #expect(processExitsWith: .success) {
+            let metrics = TestMetrics()
+            MetricsSystem.bootstrap(metrics)
+            try await withLocks { _, locks in
+                let lease = try await locks.acquire("released")
+                #expect(ObservabilityTests.count(metrics, "redis_locks_released_total") == 0)
+                try await lease.release()
+                try await locks.withLock("released") { _ in }
+            }
+            #expect(ObservabilityTests.count(metrics, "redis_locks_released_total") == 2)
+            #expect(try metrics.expectTimer("redis_locks_hold_seconds").values.count == 2)
+        }
+    }
+
+    @Test("Acquires, waits, losses and node outcomes are counted")
     func metrics() async throws {
         let metrics = Self.metrics
         // Other suites share the process and its counters, so the test can only check for a minimum increase.
         let acquired = Self.count(metrics, "redis_locks_acquired_total")
         try await withLocks(configuration: .renewing) { server, locks in
             try await locks.withLock("observed") { _ in }
+            _ = try server.command("SET", "foreign", "owner", "PX", "600000")
+            #expect(try await locks.acquireIfAvailable("foreign") == nil)
+            for outcome in ["won", "held"] {
+                let dimensions = [("node", "127.0.0.1:\(server.port)"), ("outcome", outcome)]
+                try await waitUntil("the outcome \(outcome) is counted for this node") {
+                    Self.count(metrics, "redis_locks_node_outcomes_total", dimensions) >= 1
+                }
+            }
             let lease = try await locks.acquire("observed")
             #expect(try await locks.acquireIfAvailable("observed") == nil)
             _ = try server.command("DEL", "observed")

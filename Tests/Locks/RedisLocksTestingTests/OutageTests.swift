@@ -57,8 +57,10 @@ struct OutageTests {
             bed.nodes[0].inject(.unreachable, into: [.acquire], times: 1)
             async let first = bed.locks.acquireIfAvailable("a")
             await bed.nodes[0].waitForRequests(.acquire)
-            #expect(try await bed.locks.acquireIfAvailable("b") != nil)
-            #expect(try await first != nil)
+            let later = try #require(try await bed.locks.acquireIfAvailable("b"))
+            let earlier = try await first
+            // All names of a node share one sequence, so the tokens show the order of arrival.
+            #expect(try #require(earlier).fencingToken < later.fencingToken)
         }
     }
 

@@ -145,13 +145,13 @@ struct PoolMachineTests {
 
     @Test("A refused login fails all waiting calls, and those that arrive before the next attempt")
     func refusal() {
-        var machine = machine()
+        var machine = machine { $0.maximum = 1 }
         let refusal = DatabaseError(.refused, "wrong password")
-        _ = machine.acquire(1, at: now)
+        for waiter in 1...3 { _ = machine.acquire(.init(waiter), isUrgent: waiter == 3, at: now) }
         let actions = machine.openFailed(1, refusal, at: now)
-        #expect(actions.first == .refuse(1, refusal))
-        #expect(machine.acquire(2, at: now) == [.refuse(2, refusal)])
-        #expect(machine.acquire(3, at: now + .seconds(1)) == [.open(2)])
+        for waiter in 1...3 { #expect(actions.contains(.refuse(.init(waiter), refusal))) }
+        #expect(machine.acquire(4, at: now) == [.refuse(4, refusal)])
+        #expect(machine.acquire(5, at: now + .seconds(1)) == [.open(2)])
     }
 
     @Test("A refused login fails no waiting call while another connection works")

@@ -33,10 +33,14 @@ struct ValueTests {
 
     @Test("Ten thousand new ids are unique, and their timestamps never decrease")
     func uniqueness() {
+        let start = Int(Date().timeIntervalSince1970 * 1000)
         let ids = (0..<10_000).map { _ in ReservationID.make() }
         #expect(Set(ids).count == ids.count)
-        let prefixes = ids.compactMap { Int($0.description.prefix(8), radix: 16) }
-        #expect(prefixes == prefixes.sorted())
+        let times = ids.compactMap { Int($0.description.prefix(13).filter(\.isHexDigit), radix: 16) }
+        #expect(times.count == ids.count)
+        #expect(times == times.sorted())
+        let end = Int(Date().timeIntervalSince1970 * 1000)
+        #expect(times.allSatisfy { start <= $0 && $0 <= end })
     }
 
     @Test("An id's replacement is deterministic and unique, and replacing it again gives the original id")

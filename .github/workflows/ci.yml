@@ -17,11 +17,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # Every night, the parts of `scripts/test --full` run beside the checks of each change.
+        # For each change, the areas run side by side. Every night, `.ci/run` runs beside the parts of `scripts/test --full`.
         part: >-
           ${{ fromJSON(github.event_name == 'schedule'
           && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "optimized", "harness", "fresh-system"]'
-          || '["ci"]') }}
+          || '["locks", "reservations", "cli", "service", "docs"]') }}
     container:
       image: swift:6.3-bookworm
       # Tests write to /dev/shm if it has 4 GB and allows executables. The init process reaps their orphans.
@@ -39,9 +39,11 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - if: github.event_name != 'schedule'
+        run: scripts/test ${{ matrix.part }} --ci
       - if: matrix.part == 'ci'
         run: .ci/run
-      - if: matrix.part != 'ci'
+      - if: github.event_name == 'schedule' && matrix.part != 'ci'
         run: scripts/test --part ${{ matrix.part }}
 
   macos:

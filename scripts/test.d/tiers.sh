@@ -79,8 +79,6 @@ ci_phases() {
     $timed_phase reservations root 'torture of reservations' run_tests . --filter "^$torture" --skip "$broken_stores"
     $timed_phase service examples chaos debug Examples scripts/chaos-service --seconds 10 --buyers 10
     $timed_phase service examples 'scripts/demo' limited 600 scripts/demo --once
-    $timed_phase cli examples 'scripts/demo locks' limited 600 scripts/demo locks --seconds 10
-    $timed_phase cli examples 'scripts/demo failover' limited 600 scripts/demo failover
     # With all areas, this also finds a target that belongs to none.
     $timed_phase locks,reservations root "the library's tests are all in a tier" check_tiers . "${areas:+$library_tests}"
     $timed_phase cli,service examples "the programs' tests are all in a tier" check_tiers Examples "${areas:+$examples_tests}"

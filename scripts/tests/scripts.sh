@@ -68,6 +68,8 @@ check 'scripts/demo --once starts' answers 0 "$ROOT/scripts/demo" --once
 check 'scripts/demo ignores the servers that the environment names' \
     said 'nodes= store= token= arguments=demo --port 0 --once'
 fake redislock 'echo "arguments=$*"'
+check 'scripts/demo locks starts' answers 0 "$ROOT/scripts/demo" locks
+check 'scripts/demo locks runs redislock demo on five private servers' said 'arguments=demo --private 5'
 check 'scripts/demo failover starts' answers 0 "$ROOT/scripts/demo" failover
 check 'scripts/demo failover runs redislock demo --failover' said 'arguments=demo --failover'
 check 'scripts/demo starts with --store' answers 0 "$ROOT/scripts/demo" --store postgres://127.0.0.1:1/shop

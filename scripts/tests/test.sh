@@ -97,6 +97,13 @@ for call in "${full[@]}"; do check ".ci/run does not run $call" spared "$call"; 
 phases() { sed -n '/^== Times/,$d; s/^== //p' "$work/out"; }
 phases >"$work/phases"
 
+for area in $(grep -F '["locks", ' "$ROOT/.github/workflows/ci.yml" | tr -c '[:lower:]' ' '); do
+    check "the job of the area $area runs" answers 0 "$area" --ci
+    phases >>"$work/area-phases"
+done
+check 'the jobs of the areas together run each phase of .ci/run' \
+    test "$(sort -u "$work/area-phases")" = "$(sort -u "$work/phases")"
+
 for part in $(grep -F '["ci", ' "$ROOT/.github/workflows/ci.yml" | tr -c '[:lower:]-' ' '); do
     [[ $part != ci ]] || continue
     check "the part $part runs" answers 0 --part "$part"

@@ -43,6 +43,8 @@ struct ConsumerTerm {
         defer { lag.record(0) }
         while leads {
             do {
+                // A failed save may have taken effect. Only its repetition can tell, so that must precede further events.
+                if isSaveDue { try await save() }
                 if saved == nil { try await takeOver() }
                 try await handlePage()
             } catch let error as ReservationError {
@@ -102,6 +104,7 @@ struct ConsumerTerm {
 
     private mutating func save() async throws {
         guard unsavedEvents > 0, let previous = saved, !ConsumerBackOff.isStopping else { return }
+        nextSave = .now
         let isSaved: Bool = try await cancellingAtGracefulShutdown { [keeper, position] in
             try await keeper.save(position, replacing: previous)
         }

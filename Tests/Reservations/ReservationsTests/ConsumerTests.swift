@@ -151,6 +151,29 @@ struct ConsumerTests {
         }
     }
 
+    @Test("A save that takes effect but ends in an error repeats no event")
+    func saveInDoubt() async throws {
+        try await withShop { shop in
+            try await shop.hold("ann", "bob")
+            let last = try await shop.service.feed.page().bookmark
+            let saves = Tally()
+            var faults = InMemoryReservationStore.Faults()
+            faults.after = {
+                guard $0 == .save, !shop.handled.isEmpty, saves.add() == 1 else { return nil }
+                return StoreError(.unavailable, "Lost.", effect: .unknown)
+            }
+            faults.before = { _ in
+                let hasFailed = shop.log.entries.contains { $0.metadata["consumer"] != nil && $0.level == .warning }
+                return saves.value > 0 && !hasFailed ? StoreError(.failed, "On purpose.") : nil
+            }
+            shop.store.set(faults)
+            try await shop.consuming(during: {
+                try await waitUntil("the last bookmark is saved") { shop.position?.bookmark == last }
+            })
+            #expect(shop.handled == ["ann", "bob"])
+        }
+    }
+
     @Test("A shutdown ends it while the store is down", arguments: [true, false])
     func shutdownInOutage(hasLed: Bool) async throws {
         try await withShop { shop in

@@ -49,8 +49,8 @@ thread_sanitizer_in_real_time() {
 # run_thread_sanitizer SKIPPED SHARD...: each shard is the filter of one process.
 run_thread_sanitizer() {
     # Skip tests that cannot reveal a new race: query plans for 100,000 reservations, comparisons with 27,000 round
-    # trips, and tests that repeat others.
-    local alone="\.PlanTests/|^IntegrationTests\.((Queue)?Conformance|BatchComparison)Tests/|$pooler|$torture|$1"
+    # trips, a fleet on one thread in virtual time, and tests that repeat others.
+    local alone="\.(Plan|FleetTiming)Tests/|^IntegrationTests\.((Queue)?Conformance|BatchComparison)Tests/|$pooler|$torture|$1"
     shift
     # Run tests serially: under the sanitizer, parallel tests each wait minutes for a lock in the Swift runtime. The
     # concurrency within each test is still checked.

@@ -11,10 +11,12 @@ public struct BulkReader: Sendable {
     private let isNested: Bool
     private var bulkStore: (any BulkReadingStore)? { caller.store as? any BulkReadingStore }
 
+    /// Reads from the store of these orders.
     public init(_ orders: Orders) {
         self.init(orders.service)
     }
 
+    /// Reads from the store of this service.
     public init(_ service: ReservationService) {
         caller = service.caller
         isNested = false

@@ -64,7 +64,7 @@ struct ObservabilityTests {
             _ = try server.command("SET", "foreign", "owner", "PX", "600000")
             #expect(try await locks.acquireIfAvailable("foreign") == nil)
             for outcome in ["won", "held"] {
-                let dimensions = [("node", "127.0.0.1:\(server.port)"), ("outcome", outcome)]
+                let dimensions = [("node", "redis://127.0.0.1:\(server.port)/0"), ("outcome", outcome)]
                 try await waitUntil("the outcome \(outcome) is counted for this node") {
                     Self.count(metrics, "redis_locks_node_outcomes_total", dimensions) >= 1
                 }

@@ -7,7 +7,9 @@ import Synchronization
 
 /// Lets virtual time pass. Cancellation does not end it, as it does not recall a statement.
 func elapse(_ milliseconds: Int) async {
-    await BatchClock.detach { try? await BatchClock.sleep(until: BatchClock.now + .milliseconds(milliseconds)) }.value  // sleep: virtual time
+    await BatchClock.detach {
+        try? await BatchClock.sleep(until: BatchClock.now + .milliseconds(milliseconds))  // sleep: virtual time
+    }.value
 }
 
 /// One process's connection to the store, which has PostgreSQL's row locks as far as one blocked row needs them.

@@ -3,31 +3,26 @@ import Testing
 
 @Suite("The remedies that redislock suggests", .timeLimit(.minutes(5)))
 struct RemedyTests {
-    private func run(_ line: String, on url: String) async throws -> Tool.Finished {
-        try await Tool.run(
-            .path(Tool.path), line.split(separator: " ").map(String.init), environment: ["REDISLOCK_NODES": url])
-    }
-
     @Test("A command that takes no lock does not decide how long a new master pauses")
     func bareCommands() async throws {
         try await RedisTestServer.with { server in
-            let lock = try await run("acquire --key a", on: server.url)
-            let status = try await run("status --key b --replicas 0", on: server.url)
+            let lock = try await Tool.ask("acquire --key a", on: server.url)
+            let status = try await Tool.ask("status --key b --replicas 0", on: server.url)
             #expect(status.status == 69 && status.errors.contains("pause has not begun"), "\(status)")
             let others: [(String, Int32)] = [
                 ("list", 0), ("leader --key b", 0), ("break --key b", 64), ("break --key b --yes", 0),
                 ("forget --key b", 64), ("init", 78),
             ]
             for (line, expected) in others {
-                #expect(try await run("\(line) --replicas 0", on: server.url).status == expected, "\(line)")
+                #expect(try await Tool.ask("\(line) --replicas 0", on: server.url).status == expected, "\(line)")
             }
             let release = try await Manual.run(
                 "\(lock.output.prefix { $0 != "\n" }) redislock release --key a --replicas 0", on: server.url)
             #expect(release.status == 0, "\(release)")
             #expect(try server.command("HEXISTS", "{redis-locks:terms}:fence", server.term()) == "0")
 
-            let job = try await run("run --key b -n --replicas 0 --maximum-ttl 10m -- true", on: server.url)
-            let later = try await run("status --key b --replicas 0", on: server.url)
+            let job = try await Tool.ask("run --key b -n --replicas 0 --maximum-ttl 10m -- true", on: server.url)
+            let later = try await Tool.ask("status --key b --replicas 0", on: server.url)
             #expect(job.status == 69 && later.status == 69 && later.errors.contains(#/another \d+ min/#), "\(later)")
             #expect(!later.output.contains("has not begun"))
         }
@@ -38,14 +33,14 @@ struct RemedyTests {
     func initAdvice(prefix: String) async throws {
         try await Quorum.withNew { quorum in
             let options = "--key a --key-prefix=\(prefix) --node \(quorum.servers.map(\.url).joined(separator: ","))"
-            let early = try await run("run \(options) -n -- true", on: "")
+            let early = try await Tool.ask("run \(options) -n -- true", on: "")
             let advice = try #require(early.errors.firstMatch(of: /`(redislock init.*)`/)).1
             let done = try await Manual.run(String(advice), on: "")
-            let status = try await run("status \(options)", on: "")
+            let status = try await Tool.ask("status \(options)", on: "")
             for result in [done, status] {
                 #expect(result.status == 0 && result.output.contains("key prefix: \"\(prefix)\""), "\(result)")
             }
-            #expect(try await run("run \(options) -n -- true", on: "").status == 0)
+            #expect(try await Tool.ask("run \(options) -n -- true", on: "").status == 0)
         }
     }
 
@@ -56,7 +51,7 @@ struct RemedyTests {
             try await waitUntil("the candidate waits") {
                 try servers.contains { try $0.send(["KEYS", "*tickets*"]) != .array([]) }
             }
-            let result = try await run("init \(options)", on: url)
+            let result = try await Tool.ask("init \(options)", on: url)
             #expect(result.status == 78 && result.output.contains(#/already waiting.*lasts another \d/#), "\(result)")
             #expect(!"\(result)".contains("--force") && !"\(result)".contains("fencing tokens"))
             try running.send(.terminate)

@@ -3,11 +3,6 @@ import Testing
 
 @Suite("redislock on a server that others use too", .timeLimit(.minutes(5)))
 struct SharedServerTests {
-    private func ask(_ line: String, on url: String) async throws -> Tool.Finished {
-        try await Tool.run(
-            .path(Tool.path), line.split(separator: " ").map(String.init), environment: ["REDISLOCK_NODES": url])
-    }
-
     @Test("list finds all locks among many other keys, including keys that look like locks")
     func list() async throws {
         try await RedisTestServer.with { server in
@@ -24,10 +19,10 @@ struct SharedServerTests {
                 return 1
                 """
             for part in 10..<22 { try server.command("EVAL", fill, "0", "\(part)") }
-            let result = try await ask("list --maximum 20", on: server.url)
+            let result = try await Tool.ask("list --maximum 20", on: server.url)
             #expect(result.output.ranges(of: "lock:").count == 12 && result.output.ranges(of: "probable").count == 8)
             #expect(result.status == 0 && result.errors.contains("raise --maximum"), "\(result)")
-            let narrowed = try await ask("list --prefix cache", on: server.url)
+            let narrowed = try await Tool.ask("list --prefix cache", on: server.url)
             #expect(narrowed.output == "no held lock was found\n" && narrowed.errors.isEmpty, "\(narrowed)")
         }
     }
@@ -47,10 +42,10 @@ struct SharedServerTests {
                 for (line, answer) in [
                     ("status --key job", "web-3"), ("list", "web-3"), ("leader --key job", "address"),
                 ] {
-                    let result = try await ask(line, on: url)
+                    let result = try await Tool.ask(line, on: url)
                     #expect(result.status == 0 && result.output.contains(answer) && result.errors.isEmpty, "\(result)")
                 }
-                let refused = try await ask("run --key job -n -- true", on: url)
+                let refused = try await Tool.ask("run --key job -n -- true", on: url)
                 #expect(refused.status == 78)
             }
             let follower = try await Tool.run("leader", "--node", url, "--key", "job", "--follow") { running, lines in
@@ -70,12 +65,12 @@ struct SharedServerTests {
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
             for server in cluster.servers { try Manual.addUser("ACL SETUSER viewer", to: server) }
             let url = cluster.url.replacing("://", with: "://viewer:secret@")
-            let early = try await ask("status --key seat:1", on: url)
+            let early = try await Tool.ask("status --key seat:1", on: url)
             #expect(early.status == 69 && early.errors.contains("redislock init"), "\(early)")
-            #expect(try await ask("init", on: cluster.url).status == 0)
-            #expect(try await ask("acquire --key seat:1 --holder web-3", on: cluster.url).status == 0)
+            #expect(try await Tool.ask("init", on: cluster.url).status == 0)
+            #expect(try await Tool.ask("acquire --key seat:1 --holder web-3", on: cluster.url).status == 0)
             for line in ["status --key seat:1", "list"] {
-                let result = try await ask(line, on: url)
+                let result = try await Tool.ask(line, on: url)
                 #expect(result.status == 0 && result.output.contains("web-3"), "\(result)")
             }
         }
@@ -87,9 +82,9 @@ struct SharedServerTests {
         try await RedisTestServer.with { server in
             try Manual.addUser("ACL SETUSER locks reset", to: server)
             let url = server.url(user: "locks", password: "secret")
-            #expect(try await ask("run --key seat:{hall}:A12 --occurrence 1 -- true", on: url).status == 0)
+            #expect(try await Tool.ask("run --key seat:{hall}:A12 --occurrence 1 -- true", on: url).status == 0)
             #expect(try server.send(["ACL", "LOG"]) == .array([]))
-            let refused = try await ask("run --key seat:{stage}:A1 -- true", on: url)
+            let refused = try await Tool.ask("run --key seat:{stage}:A1 -- true", on: url)
             #expect(refused.status == 78 && refused.errors.contains("\"{stage}:fence\""), "\(refused)")
         }
     }
@@ -112,7 +107,7 @@ struct SharedServerTests {
             let result = try await Manual.run(script, on: url)
             #expect(result.status == 0 && result.output == "job\n1\n1\n", "\(result)")
             #expect(try server.send(["ACL", "LOG"]) == .array([]))
-            let refused = try await ask("run --key a --key-prefix shop:* -- true", on: url)
+            let refused = try await Tool.ask("run --key a --key-prefix shop:* -- true", on: url)
             #expect(refused.status == 64 && refused.errors.contains("--key-prefix \"shop:*\""), "\(refused)")
         }
     }

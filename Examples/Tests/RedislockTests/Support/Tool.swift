@@ -75,6 +75,11 @@ enum Tool {
         try await run(.path(path), arguments, environment: environment, input: input)
     }
 
+    /// Runs the words of a command line against the servers at `url`.
+    static func ask(_ line: String, on url: String) async throws -> Finished {
+        try await run(.path(path), line.split(separator: " ").map(String.init), environment: ["REDISLOCK_NODES": url])
+    }
+
     /// Runs any program until it exits.
     static func run(
         _ program: Executable, _ arguments: [String], environment: [String: String] = [:], input: String = ""

@@ -2,6 +2,8 @@ import ArgumentParser
 @_spi(Redislock) import RedisLocks
 
 /// The options that must be the same in every process of a fleet.
+///
+/// Nest no option group here: in a debug build, each level of nesting multiplies the time that parsing takes.
 package struct FleetOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -75,11 +77,40 @@ package struct FleetOptions: ParsableArguments {
             """)
     var noRestartGuard = false
 
-    @OptionGroup var failover: FailoverOptions
+    @Option(
+        help: ArgumentHelp(
+            """
+            Turn on the failover guard, which keeps locks exclusive across a failover, for masters with this many \
+            replicas (0 to 16).
+            """,
+            discussion: """
+                Half of the replicas, rounded up, must confirm each grant and renewal. The default is 2 for \
+                redis+sentinel:// and redis+cluster://. For other URLs, the guard is off by default. [env: REDISLOCK_REPLICAS]
+                """, valueName: "n"))
+    var replicas: Int?
+
+    @Flag(
+        help: """
+            Make a new master pause, but do not wait for replicas to confirm grants. An old master that is cut \
+            off may then grant the same lock as the new one. [env: REDISLOCK_UNSAFE_FAILOVER_PAUSE_ONLY]
+            """)
+    var unsafeFailoverPauseOnly: Bool = false
+
+    @Flag(
+        help: """
+            Turn off the failover guard. After a failover, two clients may hold the same lock. \
+            [env: REDISLOCK_UNSAFE_NO_FAILOVER_GUARD]
+            """)
+    var unsafeNoFailoverGuard: Bool = false
 
     package init() {}
 
     package func validate() throws {
+        guard (0...16).contains(replicas ?? 0) else { throw ValidationError("--replicas must be between 0 and 16") }
+        guard [replicas != nil, unsafeFailoverPauseOnly, unsafeNoFailoverGuard].count(where: \.self) <= 1 else {
+            throw ValidationError(
+                "--replicas, --unsafe-failover-pause-only and --unsafe-no-failover-guard cannot be combined")
+        }
         if let maximumTTL, !(Duration.milliseconds(100)...Duration.seconds(86_400)).contains(maximumTTL) {
             throw ValidationError("--maximum-ttl must be between 100ms and 24h")
         }
@@ -101,7 +132,7 @@ package struct FleetOptions: ParsableArguments {
         set.maximumTTL = maximumTTL ?? variables.configuration.maximumTTL
         set.driftFactor = driftFactor ?? variables.configuration.driftFactor
         set.restartGuard = restartGuard ?? variables.configuration.restartGuard
-        set.failoverGuard = failover.mode ?? variables.configuration.failoverGuard
+        set.failoverGuard = failoverGuard ?? variables.configuration.failoverGuard
     }
 
     private func hasFlag(for key: FleetSettings.Key) -> Bool {
@@ -112,13 +143,19 @@ package struct FleetOptions: ParsableArguments {
         case .maximumClockSkew: maximumClockSkew != nil
         case .durable, .durableNodes: durable || !durableNodes.isEmpty
         case .restartGuard, .unsafeNoRestartGuard: restartGuard != nil
-        case .replicas, .unsafeFailoverPauseOnly, .unsafeNoFailoverGuard: failover.mode != nil
+        case .replicas, .unsafeFailoverPauseOnly, .unsafeNoFailoverGuard: failoverGuard != nil
         }
     }
 
     private var restartGuard: RedisLocks.Configuration.RestartGuard? {
         if noRestartGuard { return .unsafeOff }
         return hasRestartGuard ? .on : nil
+    }
+
+    private var failoverGuard: RedisLocks.Configuration.FailoverGuard? {
+        if let replicas { return .on(replicas: replicas) }
+        if unsafeFailoverPauseOnly { return .unsafePauseOnly }
+        return unsafeNoFailoverGuard ? .unsafeOff : nil
     }
 
     /// Whether all options have their default values.

@@ -1,8 +1,11 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh and tiers.sh
 # For scripts/test: the root package's tests under sanitizers. Each has a build folder of its own, the same for every area.
 
+# --ci repeats only the first tier's tests of these targets, which drive the reactor's thread and real connections.
+connected_tests='^(Reactor|Hiredis|Integration|ReservationsSQLite|ReservationsPostgreSQL)Tests\.'
+
 # This build also covers the newer hiredis, which saves a separate build. The builds without a sanitizer use the older.
-build_thread_sanitizer() {
+build_thread_sanitizer() (
     local target flag threaded='' flags=("${whole_modules[@]}" "${build_system[@]}")
     # Skip targets that run one task and so cannot race: they test state machines, checkers and stored rows.
     for target in Tests/*/*Tests; do
@@ -13,16 +16,21 @@ build_thread_sanitizer() {
             *) threaded+=,${target##*/} ;;
         esac
     done
+    export REDIS_LOCKS_ONLY_TESTS=$threaded
+    has_part sanitizers || select_first_tier "$connected_tests"
     scripts/hiredis-1 >"$logs/hiredis-1" || return
     while IFS= read -r flag; do flags+=("$flag"); done <"$logs/hiredis-1"
-    REDIS_LOCKS_ONLY_TESTS=$threaded build --scratch-path .build-tsan --build-tests --sanitize=thread "${flags[@]}" || return
+    build --scratch-path .build-tsan --build-tests --sanitize=thread "${flags[@]}" || return
     [[ $(uname) == Linux ]] || return 0
     scripts/hiredis-1 .build-tsan/debug/swift-redis-locksPackageTests.xctest
-}
+)
 
-# --ci skips these suites. The in-memory store also runs them for each strategy, and the databases' other suites still
-# run.
-long_suites='Reservations(SQLite|PostgreSQL)Tests\.StrategyConformanceTests/(catalogue|seating|histories)\('
+thread_sanitizer_on_first_tier() {
+    local shards=()
+    if is_chosen locks; then shards+=('^IntegrationTests\.'); fi
+    if is_chosen reservations; then shards+=('^ReservationsPostgreSQLTests\.'); fi
+    run_thread_sanitizer "$real_time|$(tests_other_than "(?=$connected_tests)($(first_tier_tests))")" ${shards[@]+"${shards[@]}"}
+}
 
 thread_sanitizer() {
     local shards=()
@@ -31,19 +39,14 @@ thread_sanitizer() {
     local first='Quorum|Waiting|Mode|Queue' second='Cluster|Guard|Maintenance|Managed|Refusal|Sentinel'
     if is_chosen locks; then shards+=("^IntegrationTests\.($first)" "^IntegrationTests\.($second)"); fi
     if is_chosen locks; then shards+=("^IntegrationTests\.(?!$first|$second)"); fi
-    if is_chosen reservations; then shards+=('^Reservations(SQLite|PostgreSQL)Tests\.'); fi
-    run_thread_sanitizer "$real_time|^$long_suites" "${shards[@]}"
-}
-
-thread_sanitizer_on_long_suites() {
-    run_thread_sanitizer "^(?!$long_suites).*\(" '^ReservationsSQLiteTests\.'
+    if is_chosen reservations; then shards+=('^ReservationsSQLiteTests\.' '^ReservationsPostgreSQLTests\.'); fi
+    run_thread_sanitizer "$real_time" "${shards[@]}"
 }
 
 thread_sanitizer_in_real_time() {
     local shards=()
     if is_chosen locks; then shards+=('^IntegrationTests\.Quorum' '^IntegrationTests\.(?!Quorum)'); fi
-    # Match only the ids of functions, because skipping a suite would skip all its tests.
-    run_thread_sanitizer "^(?!.*$real_time).*\(" ${shards[@]+"${shards[@]}"}
+    run_thread_sanitizer "$(tests_other_than ".*$real_time")" ${shards[@]+"${shards[@]}"}
 }
 
 # run_thread_sanitizer SKIPPED SHARD...: each shard is the filter of one process.

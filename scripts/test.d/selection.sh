@@ -25,6 +25,11 @@ if_chosen() {
     echo "(${filters#|})"
 }
 
+# tests_other_than FILTER: matches only the ids of functions, because skipping a suite would skip all its tests.
+tests_other_than() {
+    echo "^(?!$1).*\("
+}
+
 first_tier_paths() {
     sed -e '/^#/d' -e '/^$/d' Tests/first-tier.txt
 }

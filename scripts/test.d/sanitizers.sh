@@ -102,8 +102,8 @@ build_address_sanitizer() {
 
 # address_sanitizer ARGUMENT...
 address_sanitizer() {
-    # Skip the test that starts reservation-worker, which would require a build of the SQLite store.
-    local how=(--skip '\.ConnectionOptionsTests/environment\(' --skip "$pooler" "$@")
+    # Skip the tests that start reservation-worker, which would require a build of the SQLite store.
+    local how=(--skip '\.ConnectionOptionsTests/environment\(|\.ConsumerProcessTests/' --skip "$pooler" "$@")
     is_chosen locks || how+=(--skip "$(tests_in Locks)")
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
     REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \

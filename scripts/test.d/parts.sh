@@ -31,7 +31,7 @@ part_servers() {
 
 part_sanitizers() {
     $phase locks,reservations address_sanitizer 'address sanitizer' address_sanitizer --skip "$real_time"
-    $phase locks,reservations thread_sanitizer 'thread sanitizer on all suites' thread_sanitizer
+    $phase locks,reservations thread_sanitizer 'thread sanitizer on more suites' thread_sanitizer
     $timed_phase locks,reservations thread_sanitizer 'thread sanitizer in real time' thread_sanitizer_in_real_time
     $timed_phase locks,reservations address_sanitizer 'address sanitizer in real time' address_sanitizer --filter "$real_time"
 }

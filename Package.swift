@@ -129,108 +129,12 @@ let package = Package(
         .target(name: "SuiteSupport", dependencies: ["RedisLocks"], path: "Tests/Support/SuiteSupport"),
         .target(name: "HistoryChecking", dependencies: ["RedisLocks"], path: "Tests/Support/HistoryChecking"),
         .target(
-            name: "Simulator",
-            dependencies: ["Hiredis", "HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting"],
-            path: "Tests/Support/Simulator"),
-        .target(
             name: "ReservationStoreConformance",
             dependencies: [
                 "RedisLocks", "Reservations", .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
             path: "Tests/Support/ReservationStoreConformance"),
-        tests("TestSupportTests", in: "Support", ["TestSupport"]),
-
-        // Tests and scripts start, stop and kill these programs, which are not products.
-        .executableTarget(
-            name: "lock-worker",
-            dependencies: [
-                "Hiredis", "HistoryChecking", "RedisLocks", "TestSupport",
-                .product(name: "Metrics", package: "swift-metrics"),
-            ],
-            path: "Tests/Tools/LockWorker"
-        ),
-        .executableTarget(
-            name: "reservation-worker",
-            dependencies: [
-                "RedisLocks", "ReservationStoreConformance", "Reservations", "ReservationsPostgreSQL",
-                "ReservationsSQLite", "TestSupport",
-                .product(name: "GRDB", package: "GRDB.swift"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            path: "Tests/Tools/ReservationWorker"
-        ),
-        .executableTarget(
-            name: "simulate", dependencies: ["HistoryChecking", "Reactor", "RedisLocks", "Simulator"],
-            path: "Tests/Tools/Simulate", exclude: ["mutants.patch"]),
-
-        tests("ReactorTests", in: "Locks", ["Reactor", "TestSupport"]),
-        tests("HiredisTests", in: "Locks", ["Hiredis", "TestSupport"]),
-        tests(
-            "RedisLocksTests", in: "Locks", ["Hiredis", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"]),
-        tests(
-            "RedisLocksTestingTests", in: "Locks",
-            [
-                "HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport",
-                .product(name: "InMemoryLogging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ]),
-        tests("HistoryTests", in: "Locks", ["HistoryChecking", "Reactor", "TestSupport"]),
-        tests(
-            "SimulationTests", in: "Locks",
-            ["HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "Simulator", "TestSupport"],
-            exclude: ["corpus.txt"]),
-        tests(
-            "IntegrationTests", in: "Locks",
-            [
-                "Hiredis", "HistoryChecking", "RedisLocks", "RedisLocksTesting", "SuiteSupport", "TestSupport",
-                "lock-worker",
-                .product(name: "InMemoryLogging", package: "swift-log"),
-                .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
-                .product(name: "MetricsTestKit", package: "swift-metrics"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            exclude: ["Quorum/README.md"],
-            // A test interposes the C library's `socket`. The export makes hiredis call the test's version too.
-            linkerSettings: [.unsafeFlags(["-Xlinker", "--export-dynamic-symbol=socket"], .when(platforms: [.linux]))]),
-
-        tests(
-            "ReservationsTests", in: "Reservations",
-            [
-                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "SuiteSupport",
-                "TestSupport",
-                .product(name: "InMemoryLogging", package: "swift-log"),
-                .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
-                .product(name: "MetricsTestKit", package: "swift-metrics"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ]),
-        tests(
-            "ReservationsSQLiteTests", in: "Reservations",
-            [
-                "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "ReservationsSQLite",
-                "TestSupport",
-                .product(name: "GRDB", package: "GRDB.swift"),
-                .product(name: "GRDBSQLite", package: "GRDB.swift"),
-                .product(name: "InMemoryLogging", package: "swift-log"),
-            ]),
-        tests(
-            "ReservationsPostgreSQLTests", in: "Reservations",
-            [
-                "Reactor", "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations",
-                "ReservationsPostgreSQL", "SuiteSupport", "TestSupport",
-                .product(name: "InMemoryLogging", package: "swift-log"),
-                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-            ],
-            exclude: ["tls_front.py"]),
-        tests(
-            "StoredDataTests", in: "Reservations",
-            [
-                "RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite", "SuiteSupport",
-                "TestSupport",
-                .product(name: "GRDB", package: "GRDB.swift"),
-            ],
-            exclude: ["Fixtures"]),
-        tests("TortureTests", in: "Reservations", ["TestSupport"]),
     ],
     swiftLanguageModes: [.v6]
 )
@@ -239,11 +143,101 @@ let package = Package(
     package.targets.first { $0.name == "CTestDefaults" }?.cSettings = [.define("SERIAL_TESTS")]
 #endif
 
-// scripts/test builds only the tests that it will run. It lists their targets, and the files to leave out as TARGET/PATH.
-if let wanted = Context.environment["REDIS_LOCKS_ONLY_TESTS"]?.split(separator: ",").map(String.init) {
-    package.targets.removeAll { $0.type == .test && !wanted.contains($0.name) }
-}
-for file in Context.environment["REDIS_LOCKS_EXCLUDED_FILES"]?.split(separator: ",") ?? [] {
-    let parts = file.split(separator: "/", maxSplits: 1).map(String.init)
-    package.targets.first { $0.name == parts[0] }?.exclude.append(parts[1])
+let logging: Target.Dependency = .product(name: "InMemoryLogging", package: "swift-log")
+let tracing: Target.Dependency = .product(name: "InMemoryTracing", package: "swift-distributed-tracing")
+let metrics: Target.Dependency = .product(name: "MetricsTestKit", package: "swift-metrics")
+let lifecycle: Target.Dependency = .product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
+let grdb: Target.Dependency = .product(name: "GRDB", package: "GRDB.swift")
+let storeSupport: [Target.Dependency] = [
+    "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "SuiteSupport", "TestSupport",
+]
+
+/// The tests that `swift test` and `scripts/test` run.
+let firstTier: [Target] = [
+    tests("ReactorTests", in: "Locks", ["Reactor", "TestSupport"]),
+    tests("HiredisTests", in: "Locks", ["Hiredis", "TestSupport"]),
+    tests("RedisLocksTests", in: "Locks", ["Hiredis", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"]),
+    tests(
+        "RedisLocksTestingTests", in: "Locks",
+        ["HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport", lifecycle, logging]),
+    tests(
+        "IntegrationCoreTests", in: "Locks",
+        ["Hiredis", "RedisLocks", "RedisLocksTesting", "SuiteSupport", "TestSupport", logging]),
+    tests("ReservationsTests", in: "Reservations", storeSupport + [lifecycle, logging, metrics, tracing]),
+    tests("ReservationsSQLiteCoreTests", in: "Reservations", storeSupport + ["ReservationsSQLite", grdb]),
+    tests("ReservationsPostgreSQLCoreTests", in: "Reservations", storeSupport + ["ReservationsPostgreSQL"]),
+]
+
+/// A folder `Support` in one of these targets is a symbolic link to the helpers of a target in the first tier. Some of
+/// those helpers need `@testable`, so a target of their own would break a release build.
+let longerSuites: [Target] = [
+    tests("TestSupportTests", in: "Support", ["TestSupport"]),
+    tests("HiredisRealTimeTests", in: "Locks", ["Hiredis", "TestSupport"]),
+    tests("HistoryTests", in: "Locks", ["HistoryChecking", "Reactor", "TestSupport"]),
+    tests(
+        "SimulationTests", in: "Locks",
+        ["HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "Simulator", "TestSupport"],
+        exclude: ["corpus.txt"]),
+    tests(
+        "IntegrationTests", in: "Locks",
+        [
+            "Hiredis", "HistoryChecking", "RedisLocks", "RedisLocksTesting", "SuiteSupport", "TestSupport",
+            "lock-worker", lifecycle, logging, metrics, tracing,
+        ],
+        exclude: ["Quorum/README.md"],
+        // A test interposes the C library's `socket`. The export makes hiredis call the test's version too.
+        linkerSettings: [.unsafeFlags(["-Xlinker", "--export-dynamic-symbol=socket"], .when(platforms: [.linux]))]),
+    tests("ReservationsRealTimeTests", in: "Reservations", storeSupport + [logging]),
+    tests(
+        "ReservationsSQLiteTests", in: "Reservations",
+        storeSupport + ["ReservationsSQLite", grdb, logging, .product(name: "GRDBSQLite", package: "GRDB.swift")]),
+    tests(
+        "ReservationsPostgreSQLTests", in: "Reservations",
+        storeSupport + ["Reactor", "ReservationsPostgreSQL", lifecycle, logging], exclude: ["tls_front.py"]),
+    tests(
+        "StoredDataTests", in: "Reservations",
+        [
+            "RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite", "SuiteSupport", "TestSupport",
+            grdb,
+        ],
+        exclude: ["Fixtures"]),
+    tests("TortureTests", in: "Reservations", ["TestSupport"]),
+]
+
+/// The simulator, and the programs that the longer suites and the scripts start, stop and kill.
+let tools: [Target] = [
+    .target(
+        name: "Simulator",
+        dependencies: ["Hiredis", "HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting"],
+        path: "Tests/Support/Simulator"),
+    .executableTarget(
+        name: "simulate", dependencies: ["HistoryChecking", "Reactor", "RedisLocks", "Simulator"],
+        path: "Tests/Tools/Simulate", exclude: ["mutants.patch"]),
+    .executableTarget(
+        name: "lock-worker",
+        dependencies: [
+            "Hiredis", "HistoryChecking", "RedisLocks", "TestSupport",
+            .product(name: "Metrics", package: "swift-metrics"),
+        ],
+        path: "Tests/Tools/LockWorker"),
+    .executableTarget(
+        name: "reservation-worker",
+        dependencies: [
+            "RedisLocks", "ReservationStoreConformance", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite",
+            "TestSupport", grdb, lifecycle,
+        ],
+        path: "Tests/Tools/ReservationWorker"),
+]
+
+// REDIS_LOCKS_TESTS replaces the first tier with `all` test targets, or with those that it lists between commas.
+let selection: [String] = Context.environment["REDIS_LOCKS_TESTS"]?.split(separator: ",").map(String.init) ?? []
+if selection.isEmpty {
+    package.targets += firstTier
+} else {
+    let selected = (firstTier + longerSuites).filter { selection == ["all"] || selection.contains($0.name) }
+    package.targets += tools + selected
+    // If no name is ours, the names are meant for Examples, which depends on this package.
+    if !selected.isEmpty, let unknown = Set(selection).subtracting(selected.map(\.name) + ["all"]).first {
+        fatalError("REDIS_LOCKS_TESTS names '\(unknown)', which is no test target of this package.")
+    }
 }

@@ -87,8 +87,8 @@ let package = Package(
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ]
         ),
-        // Starter/Package.swift declares these two targets again, for users who copy that folder. Declaring them here
-        // lets them share this build.
+        // Starter/Package.swift declares this target and its tests again, for users who copy that folder. Declaring
+        // them here lets them share this build.
         .executableTarget(
             name: "Starter",
             dependencies: [
@@ -103,71 +103,12 @@ let package = Package(
             ],
             path: "Starter/Sources/Starter"
         ),
-        .testTarget(
-            name: "StarterTests",
-            dependencies: [
-                "Starter",
-                .product(name: "NIOEmbedded", package: "swift-nio"),
-                .product(name: "RedisLocksTesting", package: "swift-redis-locks"),
-            ],
-            path: "Starter/Tests/StarterTests"
-        ),
         // The root package's fixtures are not products, so these folders are symbolic links to them.
         .target(name: "TestSupport", path: "Tests/TestSupport", exclude: ["ClockShim"]),
         .target(
             name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
             path: "Tests/SuiteSupport"),
         .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
-        // A chaos test that kills and suspends processes of the service. It is not a product.
-        .executableTarget(
-            name: "service-chaos",
-            dependencies: [
-                "RedislockKit",
-                "ReservationServiceKit",
-                "TestSupport",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "RedisLocks", package: "swift-redis-locks"),
-                .product(name: "Reservations", package: "swift-redis-locks"),
-            ],
-            path: "Tests/ServiceChaos"
-        ),
-        .testTarget(
-            name: "RedislockTests",
-            dependencies: [
-                "CSpawn",
-                "CTestDefaults",
-                "RedislockKit",
-                "SuiteSupport",
-                "TestSupport",
-                "redislock",
-                .product(name: "Configuration", package: "swift-configuration"),
-                .product(name: "RedisLocks", package: "swift-redis-locks"),
-                .product(name: "Subprocess", package: "swift-subprocess"),
-                .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.linux])),
-            ]
-        ),
-        .testTarget(
-            name: "ReservationServiceTests",
-            dependencies: [
-                "CTestDefaults",
-                "RedislockKit",
-                "ReservationServiceKit",
-                "Starter",
-                "SuiteSupport",
-                "TestSupport",
-                "reservation-service",
-                .product(name: "Hummingbird", package: "hummingbird"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "CoreMetrics", package: "swift-metrics"),
-                .product(name: "Metrics", package: "swift-metrics"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "RedisLocks", package: "swift-redis-locks"),
-                .product(name: "Reservations", package: "swift-redis-locks"),
-                .product(name: "ReservationsSQLite", package: "swift-redis-locks"),
-                .product(name: "Subprocess", package: "swift-subprocess"),
-                .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.linux])),
-            ]
-        ),
     ],
     swiftLanguageModes: [.v6]
 )
@@ -176,11 +117,74 @@ let package = Package(
     package.targets.first { $0.name == "CTestDefaults" }?.cSettings = [.define("SERIAL_TESTS")]
 #endif
 
-// scripts/test builds only the tests that it will run. It lists their targets, and the files to leave out as TARGET/PATH.
-if let wanted = Context.environment["REDIS_LOCKS_ONLY_TESTS"]?.split(separator: ",").map(String.init) {
-    package.targets.removeAll { $0.type == .test && !wanted.contains($0.name) }
-}
-for file in Context.environment["REDIS_LOCKS_EXCLUDED_FILES"]?.split(separator: ",") ?? [] {
-    let parts = file.split(separator: "/", maxSplits: 1).map(String.init)
-    package.targets.first { $0.name == parts[0] }?.exclude.append(parts[1])
+let programSupport: [Target.Dependency] = [
+    "CTestDefaults", "RedislockKit", "SuiteSupport", "TestSupport",
+    .product(name: "RedisLocks", package: "swift-redis-locks"),
+    .product(name: "Subprocess", package: "swift-subprocess"),
+    .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.linux])),
+]
+let serviceSupport: [Target.Dependency] =
+    programSupport + [
+        "ReservationServiceKit", "reservation-service",
+        .product(name: "CoreMetrics", package: "swift-metrics"),
+        .product(name: "Hummingbird", package: "hummingbird"),
+        .product(name: "Logging", package: "swift-log"),
+        .product(name: "Metrics", package: "swift-metrics"),
+        .product(name: "NIOHTTP1", package: "swift-nio"),
+        .product(name: "Reservations", package: "swift-redis-locks"),
+        .product(name: "ReservationsSQLite", package: "swift-redis-locks"),
+    ]
+
+/// The tests that `swift test` and `scripts/test` run.
+let firstTier: [Target] = [
+    .testTarget(name: "RedislockCoreTests", dependencies: programSupport + ["redislock"]),
+    .testTarget(name: "ReservationServiceCoreTests", dependencies: serviceSupport),
+    .testTarget(
+        name: "StarterTests",
+        dependencies: [
+            "Starter",
+            .product(name: "NIOEmbedded", package: "swift-nio"),
+            .product(name: "RedisLocksTesting", package: "swift-redis-locks"),
+        ],
+        path: "Starter/Tests/StarterTests"
+    ),
+]
+
+/// In each of these targets, the folder `Support` is a symbolic link to the helpers of a target in the first tier.
+let longerSuites: [Target] = [
+    .testTarget(
+        name: "RedislockTests",
+        dependencies: programSupport + [
+            "CSpawn", "redislock", .product(name: "Configuration", package: "swift-configuration"),
+        ]
+    ),
+    .testTarget(name: "ReservationServiceTests", dependencies: serviceSupport + ["Starter"]),
+]
+
+let tools: [Target] = [
+    // A chaos test that kills and suspends processes of the service.
+    .executableTarget(
+        name: "service-chaos",
+        dependencies: [
+            "RedislockKit",
+            "ReservationServiceKit",
+            "TestSupport",
+            .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            .product(name: "RedisLocks", package: "swift-redis-locks"),
+            .product(name: "Reservations", package: "swift-redis-locks"),
+        ],
+        path: "Tests/ServiceChaos"
+    )
+]
+
+// REDIS_LOCKS_TESTS replaces the first tier with `all` test targets, or with those that it lists between commas.
+let selection: [String] = Context.environment["REDIS_LOCKS_TESTS"]?.split(separator: ",").map(String.init) ?? []
+if selection.isEmpty {
+    package.targets += firstTier
+} else {
+    let selected = (firstTier + longerSuites).filter { selection == ["all"] || selection.contains($0.name) }
+    package.targets += tools + selected
+    if let unknown = Set(selection).subtracting(selected.map(\.name) + ["all"]).first {
+        fatalError("REDIS_LOCKS_TESTS names '\(unknown)', which is no test target of this package.")
+    }
 }

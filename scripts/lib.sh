@@ -12,6 +12,9 @@ no_proxy=${no_proxy:-${NO_PROXY-}}
 [[ $no_proxy == '*' ]] || no_proxy+=,localhost,127.0.0.1,::1
 export no_proxy
 
+# Each script chooses its own test targets.
+unset REDIS_LOCKS_TESTS
+
 # The scripts rely on this build system's folder layout. The default of Swift 6.4 has another layout, and cannot link
 # Foundation statically.
 build_system=(--build-system native)
@@ -161,7 +164,8 @@ example_program() {
 optimized_program() {
     # shellcheck disable=SC2034 # for the caller
     program=${REDIS_LOCKS_PROGRAMS:-$ROOT/$1/.build/release}/$2
-    [[ -n ${REDIS_LOCKS_PROGRAMS-} ]] || swift_build -c release --package-path "$ROOT/$1" --product "$2" >&2
+    [[ -n ${REDIS_LOCKS_PROGRAMS-} ]] ||
+        REDIS_LOCKS_TESTS=all swift_build -c release --package-path "$ROOT/$1" --product "$2" >&2
 }
 
 # end_build SIGNAL: stops the build with SIGINT, which also stops its compilers, and then ends the script with SIGNAL.

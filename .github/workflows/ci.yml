@@ -74,8 +74,8 @@ jobs:
         with:
           persist-credentials: false
       - run: apt-get update && apt-get install --yes libhiredis-dev libpq-dev libsqlite3-dev libssl-dev
-      - run: swift build --build-tests
-      - run: swift build --build-tests --package-path Examples
+      - run: REDIS_LOCKS_TESTS=all swift build --build-tests
+      - run: REDIS_LOCKS_TESTS=all swift build --build-tests --package-path Examples
       # The scripts choose their own build system and flags.
       - run: scripts/demo --once
 

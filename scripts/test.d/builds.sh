@@ -2,44 +2,44 @@
 # For scripts/test: one background job builds everything that the phases need, ahead of them and at a lower priority.
 # Tests mostly wait for servers and timers, which leaves the processors free for that job.
 
-# build_tests PACKAGE: builds the tests that the manifest has kept, and only what they depend on.
+# build_tests PACKAGE TARGETS: builds these test targets, and only what they depend on.
 build_tests() {
     if [[ $1 == . ]]; then
-        build "${debug_root[@]}" --product swift-redis-locksPackageTests
+        REDIS_LOCKS_TESTS=$2 build "${debug_root[@]}" --product swift-redis-locksPackageTests
     else
-        build "${debug_examples[@]}" --product redislock-examplesPackageTests
+        REDIS_LOCKS_TESTS=$2 build "${debug_examples[@]}" --product redislock-examplesPackageTests
     fi
 }
 
-build_root_first_tier() (select_first_tier "$library_tests" && build_tests .)
-build_examples_first_tier() (select_first_tier "$examples_tests" && build_tests Examples)
+build_root_first_tier() { build_tests . "$(first_tier_of "$library_tests")"; }
+build_examples_first_tier() { build_tests Examples "$(first_tier_of "$examples_tests")"; }
 
 # The areas of one package share a test executable, so one build includes the targets of all chosen areas.
 build_root_unit() {
     local targets=''
     if is_chosen locks; then targets+=ReactorTests,RedisLocksTests,RedisLocksTestingTests,HistoryTests,SimulationTests,; fi
-    if is_chosen reservations; then targets+=ReservationsTests,ReservationsSQLiteTests; fi
-    REDIS_LOCKS_ONLY_TESTS=$targets build_tests .
+    if is_chosen reservations; then targets+=ReservationsTests,ReservationsSQLiteCoreTests,ReservationsSQLiteTests; fi
+    build_tests . "$targets"
 }
 
 build_examples_unit() {
     local targets=''
     if is_chosen cli; then targets+=RedislockTests,; fi
     if is_chosen service; then targets+=ReservationServiceTests; fi
-    REDIS_LOCKS_ONLY_TESTS=$targets build_tests Examples
+    build_tests Examples "$targets"
 }
 
 build_libraries() { build "${debug_root[@]}"; }
-build_root() { build "${debug_root[@]}" --build-tests; }
+build_root() { REDIS_LOCKS_TESTS=all build "${debug_root[@]}" --build-tests; }
 build_benchmarks() { build "${debug_benchmarks[@]}" --build-tests; }
 
 # This compiles the library again, with the trait TLS, so that both variants are tested. SwiftPM can build two packages as one
 # only with --multiroot-data-file, which it calls unsupported. A merged manifest could not reuse the build of scripts/demo.
-build_examples() { build "${debug_examples[@]}" --build-tests; }
+build_examples() { REDIS_LOCKS_TESTS=all build "${debug_examples[@]}" --build-tests; }
 
 # An incremental build compiles file by file, and can warn where a build of whole modules does not.
-build_bare_root() { build --scratch-path .build && build --scratch-path .build --build-tests; }
-build_bare_examples() { build --scratch-path Examples/.build --package-path Examples --build-tests; }
+build_bare_root() { build --scratch-path .build && REDIS_LOCKS_TESTS=all build --scratch-path .build --build-tests; }
+build_bare_examples() { REDIS_LOCKS_TESTS=all build --scratch-path Examples/.build --package-path Examples --build-tests; }
 build_bare_benchmarks() { build --scratch-path Benchmarks/.build --package-path Benchmarks --build-tests; }
 
 build_simulator() { scripts/simulate --build; }
@@ -49,7 +49,7 @@ build_readme() { Tests/Manual/run-readme; }
 build_fleet() { Tests/Compatibility/mixed-fleet --build; }
 build_older_fleets() {
     local version
-    build "${debug_root[@]}" || return
+    REDIS_LOCKS_TESTS=all build "${debug_root[@]}" || return
     for version in $(older_releases); do Tests/Compatibility/mixed-fleet "$version" --build || return; done
 }
 build_released_services() { Tests/Compatibility/imports --build; }
@@ -67,7 +67,7 @@ build_harness() { optimize Benchmarks --build-tests; }
 # optimize PACKAGE ARGUMENT...: makes a release build with a new build plan. Otherwise SwiftPM may reuse the plan of the
 # previous package in the same folder.
 optimize() {
-    build --scratch-path "$optimized_folder" -c release --package-path "$1" --disable-build-manifest-caching \
+    REDIS_LOCKS_TESTS=all build --scratch-path "$optimized_folder" -c release --package-path "$1" --disable-build-manifest-caching \
         "${build_system[@]}" "${@:2}"
 }
 

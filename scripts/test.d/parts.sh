@@ -5,7 +5,8 @@ part_swiftpm() {
     $phase all bare_root 'swift build' true
     $phase cli,service bare_examples 'swift build in Examples' true
     $phase bench bare_benchmarks 'swift build in Benchmarks' true
-    $timed_phase locks,reservations bare_root 'swift test' bare_tests
+    $timed_phase locks,reservations bare_root 'swift test' bare_tests .
+    $timed_phase cli,service bare_examples 'swift test in Examples' bare_tests Examples
 }
 
 part_programs() {
@@ -26,7 +27,7 @@ part_servers() {
     done
     $phase reservations root 'the store behind a pooler' run_tests . --filter "$pooler"
     $phase reservations root 'the stores on current databases' with_current_databases \
-        patient_tests . --filter '^(ReservationsSQLite|ReservationsPostgreSQL|StoredData)Tests\.' --skip "$pooler"
+        patient_tests . --filter '^(ReservationsSQLite|ReservationsPostgreSQL|StoredData)(Core)?Tests\.' --skip "$pooler"
 }
 
 part_sanitizers() {

@@ -1,35 +1,33 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh and tiers.sh
 # For scripts/test: the root package's tests under sanitizers. Each has a build folder of its own, the same for every area.
 
-# --ci repeats only the first tier's tests of these targets, which drive the reactor's thread and real connections.
-connected_tests='^(Reactor|Hiredis|Integration|ReservationsSQLite|ReservationsPostgreSQL)Tests\.'
+# --ci repeats only these targets of the first tier, which drive the reactor's thread and real connections.
+connected_targets=ReactorTests,HiredisTests,IntegrationCoreTests,ReservationsSQLiteCoreTests,ReservationsPostgreSQLCoreTests
 
 # This build also covers the newer hiredis, which saves a separate build. The builds without a sanitizer use the older.
 build_thread_sanitizer() (
-    local target flag threaded='' flags=("${whole_modules[@]}" "${build_system[@]}")
-    # Skip targets that run one task and so cannot race: they test state machines, checkers and stored rows.
-    for target in Tests/*/*Tests; do
-        case ${target##*/} in
-            RedisLocksTests | HistoryTests | SimulationTests | StoredDataTests) ;;
-            # These only start processes, or test the fixtures.
-            TortureTests | TestSupportTests) ;;
-            *) threaded+=,${target##*/} ;;
-        esac
-    done
-    export REDIS_LOCKS_ONLY_TESTS=$threaded
-    has_part sanitizers || select_first_tier "$connected_tests"
+    local flag flags=(--product swift-redis-locksPackageTests)
+    export REDIS_LOCKS_TESTS=$connected_targets
+    if has_part sanitizers; then
+        # Skip targets that run one task and so cannot race, and those that only start processes or test the fixtures.
+        REDIS_LOCKS_TESTS=$(basename -a Tests/*/*Tests |
+            grep -vxE '(RedisLocks|History|Simulation|StoredData|Torture|TestSupport)Tests' | paste -sd , -)
+        # The longer suites start the workers.
+        flags=(--build-tests)
+    fi
+    flags+=("${whole_modules[@]}" "${build_system[@]}")
     scripts/hiredis-1 >"$logs/hiredis-1" || return
     while IFS= read -r flag; do flags+=("$flag"); done <"$logs/hiredis-1"
-    build --scratch-path .build-tsan --build-tests --sanitize=thread "${flags[@]}" || return
+    build --scratch-path .build-tsan --sanitize=thread "${flags[@]}" || return
     [[ $(uname) == Linux ]] || return 0
     scripts/hiredis-1 .build-tsan/debug/swift-redis-locksPackageTests.xctest
 )
 
 thread_sanitizer_on_first_tier() {
     local shards=()
-    if is_chosen locks; then shards+=('^IntegrationTests\.'); fi
-    if is_chosen reservations; then shards+=('^ReservationsPostgreSQLTests\.'); fi
-    run_thread_sanitizer "$real_time|$(tests_other_than "(?=$connected_tests)($(first_tier_tests))")" ${shards[@]+"${shards[@]}"}
+    if is_chosen locks; then shards+=('^IntegrationCoreTests\.'); fi
+    if is_chosen reservations; then shards+=('^ReservationsPostgreSQLCoreTests\.'); fi
+    run_thread_sanitizer "$(tests_other_than "(${connected_targets//,/|})\.")" ${shards[@]+"${shards[@]}"}
 }
 
 thread_sanitizer() {
@@ -37,9 +35,9 @@ thread_sanitizer() {
     # The shards take about equally long, because the longest sets the total time. One more process runs all other
     # tests.
     local first='Quorum|Waiting|Mode|Queue' second='Cluster|Guard|Maintenance|Managed|Refusal|Sentinel'
-    if is_chosen locks; then shards+=("^IntegrationTests\.($first)" "^IntegrationTests\.($second)"); fi
-    if is_chosen locks; then shards+=("^IntegrationTests\.(?!$first|$second)"); fi
-    if is_chosen reservations; then shards+=('^ReservationsSQLiteTests\.' '^ReservationsPostgreSQLTests\.'); fi
+    if is_chosen locks; then shards+=("^Integration(Core)?Tests\.($first)" "^IntegrationTests\.($second)"); fi
+    if is_chosen locks; then shards+=("^Integration(Core)?Tests\.(?!$first|$second)"); fi
+    if is_chosen reservations; then shards+=('^ReservationsSQLite(Core)?Tests\.' '^ReservationsPostgreSQL(Core)?Tests\.'); fi
     run_thread_sanitizer "$real_time" "${shards[@]}"
 }
 
@@ -92,10 +90,10 @@ run_thread_sanitizer() {
 
 # Only the tests of code that manages C memory are built. They use the trait TLS, which the root package's other test
 # builds lack.
-address_sanitizer_tests=HiredisTests,ReactorTests,ReservationsPostgreSQLTests
+address_sanitizer_tests=HiredisTests,HiredisRealTimeTests,ReactorTests,ReservationsPostgreSQLCoreTests,ReservationsPostgreSQLTests
 
 build_address_sanitizer() {
-    REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
+    REDIS_LOCKS_TESTS=$address_sanitizer_tests \
         build --scratch-path .build-asan --product swift-redis-locksPackageTests --traits TLS --sanitize=address \
         "${whole_modules[@]}" "${build_system[@]}"
 }
@@ -106,6 +104,6 @@ address_sanitizer() {
     local how=(--skip '\.ConnectionOptionsTests/environment\(|\.ConsumerProcessTests/' --skip "$pooler" "$@")
     is_chosen locks || how+=(--skip "$(tests_in Locks)")
     is_chosen reservations || how+=(--skip "$(tests_in Reservations)")
-    REDIS_LOCKS_ONLY_TESTS=$address_sanitizer_tests \
+    REDIS_LOCKS_TESTS=$address_sanitizer_tests \
         swift_test --scratch-path .build-asan --traits TLS --sanitize=address "${how[@]}"
 }

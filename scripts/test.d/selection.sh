@@ -1,13 +1,17 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh, sanitizers.sh and tiers.sh
 # For scripts/test: selects the tests of an area and of the first tier, and checks that every test is in some tier.
 
+# any_of TARGET...: a filter for the tests of these targets.
+any_of() {
+    local IFS='|'
+    echo "^($*)\."
+}
+
 # tests_in FOLDER...: a filter for the test targets in these folders of Tests.
 tests_in() {
-    local folder target names=''
-    for folder; do
-        for target in "Tests/$folder"/*Tests; do names+="|${target##*/}"; done
-    done
-    echo "^(${names#|})\."
+    local folder targets=()
+    for folder; do targets+=("Tests/$folder"/*Tests); done
+    any_of "${targets[@]##*/}"
 }
 
 # suites_in FOLDER: a filter for the suites in this folder, which are named as their files are.
@@ -30,46 +34,18 @@ tests_other_than() {
     echo "^(?!$1).*\("
 }
 
-first_tier_paths() {
-    sed -e '/^#/d' -e '/^$/d' Tests/first-tier.txt
+# default_targets PACKAGE: the test targets that a manifest declares by default, which are its first tier.
+default_targets() {
+    swift package --package-path "$1" --scratch-path "$1/$debug_folder" dump-package |
+        python3 -c 'import json, sys; print(*(t["name"] for t in json.load(sys.stdin)["targets"] if t["type"] == "test"))'
 }
 
-# Reads paths, and prints the folders of their test targets.
-target_folders() {
-    sed -nE 's|^(.*/[A-Za-z]+Tests)(/.*)?$|\1|p' | sort -u
-}
-
-# first_tier_files FOLDER [-v]: the Swift files of this target that are in the first tier, or with -v those that are not.
-first_tier_files() {
-    find "$1" -name '*.swift' | sort | grep "${@:2}" -Ef <(first_tier_paths | sed 's/.*/^&(\/|$)/') || true
-}
-
-# select_first_tier FILTER: exports the variables with which the manifests keep only the first tier's tests that match.
-select_first_tier() {
-    local path folder
-    for path in $(first_tier_paths); do
-        [[ -e $path ]] || die "Tests/first-tier.txt names $path, which does not exist."
+# first_tier_of FILTER: a value of REDIS_LOCKS_TESTS, with those targets of the first tier that match.
+first_tier_of() {
+    local target
+    for target in $first_tier; do
+        if [[ $target. =~ $1 ]]; then printf '%s,' "$target"; fi
     done
-    export REDIS_LOCKS_ONLY_TESTS='' REDIS_LOCKS_EXCLUDED_FILES=''
-    for folder in $(first_tier_paths | target_folders); do
-        [[ ${folder##*/}. =~ $1 ]] || continue
-        REDIS_LOCKS_ONLY_TESTS+=${folder##*/},
-        REDIS_LOCKS_EXCLUDED_FILES+=$(first_tier_files "$folder" -v | sed "s|^${folder%/*}/||" | tr '\n' ,)
-    done
-}
-
-# Prints a filter for the tests of the first tier. A test's id ends with its file name and line number.
-first_tier_tests() {
-    local folder files filters=''
-    for folder in $(first_tier_paths | target_folders); do
-        if grep -qxF "$folder" <(first_tier_paths); then
-            filters+="|^${folder##*/}\."
-        else
-            files=$(first_tier_files "$folder" | sed 's|.*/||; s|+|\\+|g' | paste -sd '|' -)
-            filters+="|^${folder##*/}\..*/($files):"
-        fi
-    done
-    echo "${filters#|}"
 }
 
 # check_tiers PACKAGE FILTER: fails if a test that matches has not run, unless it is one of those that only --full runs.
@@ -85,12 +61,16 @@ check_tiers() {
             grep -E -- "$2" | grep -vE -- "$only_in_full"
         # The list lacks the tests in a folder that the manifest does not declare.
         for file in $(test_files "$1"); do
-            target=$(target_folders <<<"$file")
+            target=$(sed -E 's|^(.*/[A-Za-z]+Tests)/.*|\1|' <<<"$file")
             grep -q "^${target##*/}\." "$logs/listed" || echo "$file"
             # Only the address sanitizer's build has the trait TLS.
             if grep -q '#if TLS' "$file" && [[ ,$address_sanitizer_tests, != *,${target##*/},* ]]; then echo "$file"; fi
         done
     )
+    if grep -E "$first_tier_tests.*$real_time" "$logs/listed"; then
+        echo 'These tests in real time are in the first tier, which runs beside builds. Move them to a longer suite.'
+        return 1
+    fi
     [[ -n $missed ]] || return 0
     printf '%s\n' "$missed" 'These tests are in no tier, or their phase has crashed. See scripts/test.d/tiers.sh.'
     return 1

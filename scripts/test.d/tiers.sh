@@ -5,7 +5,11 @@ locks_tests=$(tests_in Locks Support)
 reservations_tests=$(tests_in Reservations)
 # Areas that share a phase wait for their servers at the same time.
 library_tests=$(if_chosen locks "$locks_tests" reservations "$reservations_tests")
-examples_tests=$(if_chosen cli '^RedislockTests\.' service '^(ReservationService|Starter)Tests\.')
+examples_tests=$(if_chosen cli '^Redislock(Core)?Tests\.' service '^(ReservationService(Core)?|Starter)Tests\.')
+first_tier=''
+((tier == UNIT)) || first_tier=$(default_targets . && default_targets Examples)
+# shellcheck disable=SC2086 # one word for each target
+first_tier_tests=$(any_of $first_tier)
 torture='TortureTests[./]'
 # These tests repeat, with more processes or behind a pooler, what other tests have shown.
 pooler='\.ProviderTests/contract\('
@@ -33,8 +37,8 @@ unit_phases() {
 }
 
 first_phases() {
-    $phase locks,reservations root_first_tier 'the library' patient_tests . --filter "$library_tests"
-    $phase cli,service examples_first_tier 'the programs' patient_tests Examples --filter "$examples_tests"
+    $phase locks,reservations root_first_tier 'the library' run_tests . --filter "$library_tests"
+    $phase cli,service examples_first_tier 'the programs' run_tests Examples --filter "$examples_tests"
     # These two areas are tested here only if you name them.
     [[ -n $areas ]] || return 0
     docs_phases libraries
@@ -58,7 +62,7 @@ later_phases() {
 
 ci_phases() {
     local script skipped
-    skipped="$(first_tier_tests)|$torture|$pooler"
+    skipped="$first_tier_tests|$torture|$pooler"
     $phase all - scripts/check scripts/check
     $phase all - scripts/lint scripts/lint
     for script in scripts/tests/*.sh; do $phase cli - "$script" limited 600 "$script"; done

@@ -11,11 +11,8 @@ source "$(dirname -- "${BASH_SOURCE[0]}")/tally"
 explain() { cat "$work/out" >&2; }
 
 mkdir -p "$work"/{bin,scripts/{tests,test.d},Examples,Benchmarks}
-mkdir -p "$work"/Tests/{Compatibility/Released,Manual,Locks/{ATests,Interop,Model},Support/BTests,Reservations/CTests}
+mkdir -p "$work"/Tests/{Compatibility/Released,Manual,Locks/{ATests,LongTests,Interop,Model},Support/BTests,Reservations/CTests}
 mkdir -p "$work"/{,Examples/,Benchmarks/}.build{,-debug}/debug "$work/Examples/Tests/RedislockTests"
-touch "$work"/Tests/Locks/ATests/{Short,Long}Tests.swift
-printf '%s\n' '# A comment.' Tests/Locks/ATests/ShortTests.swift Tests/Reservations/CTests Examples/Tests/RedislockTests \
-    >"$work/Tests/first-tier.txt"
 cp "$ROOT"/scripts/{test,demo,lib.sh} "$work/scripts"
 cp -R "$ROOT/.ci" "$work"
 unset REDIS_LOCKS_INCREMENTAL NEWER_DATABASES
@@ -31,8 +28,15 @@ printf '%s\n' 'require_packages() { echo "require $*" >>"$ROOT/calls"; }' 'settl
 cat >"$work/bin/swift" <<'FAKE'
 #!/bin/sh
 [ "$1" = --version ] && echo 'Swift version 6.3.1' && exit
-call="${0##*/} $*${REDIS_LOCKS_EXCLUDED_FILES:+ without $REDIS_LOCKS_EXCLUDED_FILES}"
-call="$call${REDIS_LOCKS_ONLY_TESTS:+ only $REDIS_LOCKS_ONLY_TESTS}"
+if [ "$1" = package ]; then
+    names='ATests CTests'
+    [ "$3" = . ] || names=RedislockCoreTests
+    # Any value of the variable would replace the first tier.
+    for name in ${REDIS_LOCKS_TESTS:-$names}; do targets="$targets, {\"name\": \"$name\", \"type\": \"test\"}"; done
+    echo "{\"targets\": [{\"name\": \"Library\", \"type\": \"regular\"}$targets]}"
+    exit
+fi
+call="${0##*/} $*${REDIS_LOCKS_TESTS:+ only $REDIS_LOCKS_TESTS}"
 echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
 case $call in *"${CALL:-no call}"*) echo "$SAYS" && exit "$ENDS" ;; esac
 case $call in
@@ -66,13 +70,13 @@ said() { grep -qF -- "$1" "$work/out"; }
 called() { grep -qF -- "$1" "$work/calls"; }
 spared() { ! called "$1"; }
 
-REDISLOCK_NODES=exported PGSSLMODE=require check 'scripts/test succeeds without an area' answers 0
-for call in '^(ATests|BTests)' '^(CTests)' RedislockTests; do check "the first tier runs $call" called "$call"; done
-check 'the first tier builds only its own targets and files' called 'without ATests/LongTests.swift, only ATests,CTests, ['
+REDIS_LOCKS_TESTS=all REDISLOCK_NODES=exported PGSSLMODE=require check 'scripts/test succeeds without an area' answers 0
+for call in '^(ATests|LongTests|BTests)' '^(CTests)' 'only RedislockCoreTests,'; do check "the first tier runs $call" called "$call"; done
+check 'the first tier builds only the default targets' called 'only ATests,CTests, ['
 ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'imports  [' 'install  [' 'torture --failovers'
-    '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test [')
+    '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
 for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done
 check 'tests get a closed port instead of the server that the environment names' called 'tests.xml [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'
@@ -87,12 +91,11 @@ check 'the first tier compiles whole modules' test "$(grep -c whole-module <<<"$
 check '.ci/run succeeds' env "PATH=$work/bin:$PATH" "$work/.ci/run" >"$work/out"
 check '.ci/run begins with exactly the builds and tests of the first tier' \
     test "$(test_calls | awk 'NR <= 4' | sort)" = "$first_tier"
-check '.ci/run does not repeat the tests of the first tier' \
-    called '--skip ^RedislockTests\.|^ATests\..*/(ShortTests.swift):|^CTests\.|Torture'
+check '.ci/run does not repeat the tests of the first tier' called '--skip ^(ATests|CTests|RedislockCoreTests)\.|Torture'
 call=$(grep Examples <<<"$first_builds")
 call=${call#swift build }
 check 'scripts/demo builds as the first tier does' called "${call% --product*} --product reservation-service"
-for call in RedislockTests "${ci[@]}"; do check ".ci/run runs $call" called "$call"; done
+for call in '--build-tests only all' "${ci[@]}"; do check ".ci/run runs $call" called "$call"; done
 for call in "${full[@]}"; do check ".ci/run does not run $call" spared "$call"; done
 phases() { sed -n '/^== Times/,$d; s/^== //p' "$work/out"; }
 phases >"$work/phases"
@@ -149,10 +152,8 @@ rm "$work/Tests/Support/BTests/Three.swift"
 printf '%s\n' '#if TLS' '@Test func four() {}' >"$work/Tests/Locks/ATests/Four.swift"
 check 'a test of TLS in a target that is never built with TLS fails --ci' answers 1 locks --ci
 rm "$work/Tests/Locks/ATests/Four.swift"
-mv "$work"/Tests/Locks/ATests/{Short,Renamed}Tests.swift
-check 'scripts/test fails if a file of the first tier is missing' answers 1 locks
-check 'the missing file of the first tier is named' said 'names Tests/Locks/ATests/ShortTests.swift, which does not exist'
-mv "$work"/Tests/Locks/ATests/{Renamed,Short}Tests.swift
+UNRUN_TEST='ATests.Other/twoInRealTime()' check 'a test in real time in the first tier fails --ci' answers 1 locks --ci
+check 'the test in real time is told to move' said 'Move them to a longer suite'
 
 CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails the run' answers 1 locks --ci
 check 'the summary names the phase of a failed test' said 'Failed: the library'

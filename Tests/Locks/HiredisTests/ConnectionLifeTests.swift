@@ -84,33 +84,6 @@ struct ConnectionLifeTests {
         }
     }
 
-    @Test("If no server is listening, a command waits until its deadline and then times out as not applied")
-    func nobodyListensInRealTime() async throws {
-        try await withClient("redis://127.0.0.1:\(try LoopbackPort.findFree())") { client in
-            let error = await client.failure(of: "GET", "x", timeout: .milliseconds(100))
-            #expect(error?.code == .timedOut)
-            #expect(error?.outcome == .notApplied)
-            let reason = await client.waitForHealth { $0.isBackingOff || $0.isIdle }
-            if let reason = reason?.reason { #expect(reason.code == .connectFailed) }
-        }
-    }
-
-    @Test("a handshake that is not answered ends with the connect timeout")
-    func connectTimeoutInRealTime() async throws {
-        try await FakePeer.with {
-            try $0.hang()
-        } _: { peer in
-            try await withClient(peer.url, testConfiguration { $0.connectTimeout = .milliseconds(30) }) { client in
-                let health = await client.recordHealth()
-                let error = await client.failure(of: "GET", "x", timeout: .milliseconds(200))
-                #expect(error?.code == .timedOut)
-                #expect(error?.mayHaveBeenExecuted == false)
-                let reasons = await health.wait { $0.contains(where: \.isBackingOff) }.compactMap(\.reason)
-                #expect(reasons.first?.code == .connectTimedOut)
-            }
-        }
-    }
-
     @Test("`close` does not wait for commands that are queued for an unreachable server")
     func closingWithoutServer() async throws {
         try await withClient("redis://127.0.0.1:\(try LoopbackPort.findFree())") { client in

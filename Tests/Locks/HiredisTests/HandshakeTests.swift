@@ -26,27 +26,6 @@ struct HandshakeTests {
         }
     }
 
-    @Test(
-        "No error contains the password, even if the server's reply does",
-        arguments: [
-            "ERR unknown command 'AUTH', with args beginning with: 'hunter2' ", "ERR what is hunter2",
-            "ERR unknown command `AUTH`, with args beginning with: `hunter2`, ", "ERR invalid password hunter2",
-            "WRONGPASS hunter2", "hunter2 is wrong", "NOAUTH hunter2", "ERR max number of clients hunter2",
-        ])
-    func secretInRealTime(reply: String) async throws {
-        try await FakePeer.with { peer in
-            _ = try peer.readCommand()
-            try peer.send("-\(reply)\r\n")
-        } _: { peer in
-            try await withClient(peer.url.replacing("redis://", with: "redis://:hunter2@")) { client in
-                // Transient errors are retried until this timeout.
-                let error = await client.failure(of: "GET", "x", timeout: .seconds(2))
-                #expect(error != nil)
-                #expect(!"\(String(reflecting: error))".contains("hunter2"))
-            }
-        }
-    }
-
     @Test("An ACL user without permission to set a client name can still connect")
     func aclUser() async throws {
         let server = try serverWithUsers()

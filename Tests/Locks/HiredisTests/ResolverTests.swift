@@ -33,22 +33,6 @@ struct ResolverTests {
         }
     }
 
-    @Test("an address that never answers takes only its share of the connect timeout")
-    func silentAddressInRealTime() async throws {
-        try await FakePeer.with { peer in
-            if peer.index == 1 { try peer.hang() }
-            try peer.answerOnce("+fine\r\n")
-        } _: { peer in
-            let configuration = testConfiguration { $0.connectTimeout = .milliseconds(200) }
-            let url = "redis://several.test:\(peer.port)"
-            try await withClient(url, configuration, lookup: { _ in .success(["127.0.0.1", "localhost"]) }) { client in
-                let reply = try await client.command("GET", "x")
-                #expect(reply == .status("fine"))
-                #expect(peer.acceptedCount >= 2)
-            }
-        }
-    }
-
     @Test(
         "A hanging lookup fails at the connect timeout, is not started twice, and lets the client connect when it finishes"
     )
@@ -77,40 +61,6 @@ struct ResolverTests {
                 let reply = try await client.command("GET", "x")
                 #expect(reply == .status("fine"))
             }
-        }
-    }
-
-    @Test("A command that times out during a hanging lookup fails with `resolutionFailed`")
-    func commandDuringLookupInRealTime() async throws {
-        let release = Gate()
-        defer { release.open() }
-        let lookup: Resolver.Lookup = { _ in
-            release.waitBlocking()
-            return .success(["127.0.0.1"])
-        }
-        try await withClient("redis://slow.test:1", lookup: lookup) { client in
-            let error = await client.failure(of: "GET", "x", timeout: .milliseconds(50))
-            #expect(error?.code == .resolutionFailed)
-            #expect(error?.outcome == .notApplied)
-        }
-    }
-
-    @Test(
-        "A command that times out during a hanging lookup fails with `timedOut` if the server refused an earlier connection"
-    )
-    func commandDuringLaterLookupInRealTime() async throws {
-        let release = Gate()
-        defer { release.open() }
-        let lookups = Record<String>()
-        let lookup: Resolver.Lookup = { host in
-            lookups.append(host)
-            if lookups.elements.count > 1 { release.waitBlocking() }
-            return .success(["127.0.0.1"])
-        }
-        try await withClient("redis://slow.test:\(try LoopbackPort.findFree())", lookup: lookup) { client in
-            await client.keepConnected()
-            _ = await lookups.wait { $0.count == 2 }
-            #expect(await client.failure(of: "GET", "x", timeout: .milliseconds(50))?.code == .timedOut)
         }
     }
 

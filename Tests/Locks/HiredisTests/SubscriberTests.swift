@@ -8,43 +8,6 @@ import Testing
 struct SubscriberTests {
     typealias Event = RedisSubscriptionEvent
 
-    /// Runs `body` with a subscriber that has its own reactor, and then closes both.
-    func withSubscriber(
-        _ url: String,
-        _ configuration: RedisConfiguration = testConfiguration(),
-        probeInterval: Duration = .seconds(600),
-        _ body: (Harness) async throws -> Void
-    ) async throws {
-        let reactor = try Reactor(name: "test")
-        let subscriber = OnReactor(
-            try RedisSubscriber(
-                url: RedisURL(url), configuration: configuration, reactor: reactor, probeInterval: probeInterval))
-        let harness = Harness(reactor: reactor, subscriber: subscriber)
-        do { try await body(harness) } catch { Issue.record(error) }
-        await reactor.perform { subscriber.value.closeNow() }
-        await reactor.stopAndWait()
-    }
-
-    struct Harness {
-        let reactor: Reactor
-        let subscriber: OnReactor<RedisSubscriber>
-
-        @discardableResult
-        func subscribe(_ channel: String, _ record: Record<Event>) async -> SubscriptionID {
-            await reactor.perform { [subscriber] in
-                subscriber.value.subscribe(to: channel) { record.append($0) }
-            }
-        }
-
-        func unsubscribe(_ id: SubscriptionID) async {
-            await reactor.perform { [subscriber] in subscriber.value.unsubscribe(id) }
-        }
-
-        func health() async -> RedisHealth {
-            await reactor.perform { [subscriber] in subscriber.value.health }
-        }
-    }
-
     @Test("A message reaches all subscribers of its channel and no others")
     func messages() async throws {
         try await RedisTestServer.with { server in
@@ -220,34 +183,6 @@ struct SubscriberTests {
                 await subscriber.subscribe("a", events)
                 try await waitUntil("enough connections were spoilt") { peer.acceptedCount >= 120 }
                 #expect(await subscriber.health() != .closed)
-            }
-        }
-    }
-
-    @Test("a silent connection is probed, and replaced when the probe is not answered")
-    func silenceInRealTime() async throws {
-        let answered = Record<Int>()
-        try await FakePeer.with { peer in
-            try peer.shakeHands()
-            _ = try peer.readCommand()
-            try peer.send(Self.confirmation)
-            if peer.index == 1 { try peer.hang() }
-            while true {
-                // Probes of later connections are answered.
-                _ = try peer.readCommand()
-                try peer.send(Self.confirmation)
-                answered.append(peer.index)
-            }
-        } _: { peer in
-            try await withSubscriber(peer.url, probeInterval: .milliseconds(100)) { subscriber in
-                let events = Record<Event>()
-                await subscriber.subscribe("a", events)
-                let start = await events.wait { $0.count >= 3 }.prefix(3)
-                #expect(start.first == .subscribed && start.last == .subscribed)
-                guard case .interrupted(let error) = start[1] else { return #expect(Bool(false), "\(start)") }
-                #expect(error.code == .connectionLost)
-                // A connection that answers is kept, so the same connection answers several probes.
-                await answered.wait { probes in probes.contains { index in probes.count { $0 == index } >= 3 } }
             }
         }
     }

@@ -327,11 +327,3 @@ struct PausedStore: StoreWrapper {
         return try result.get()
     }
 }
-
-extension ReservationService.Configuration {
-    static func with(_ strategy: Strategy) -> Self {
-        var configuration = Self()
-        configuration.strategy = strategy
-        return configuration
-    }
-}

@@ -18,7 +18,7 @@ struct ManagedQueueServerTests {
             configuration.timeout = .seconds(30)
             let queue = try RedisStreamQueue(
                 server.url, configuration: configuration, logger: Logger(label: "test") { _ in log })
-            try await queue.append(RedisStreamQueueTests.names(0..<1), to: 0)
+            try await queue.append(StreamQueueRig.names(0..<1), to: 0)
             #expect(try await queue.read(0, after: .start, limit: 1, wait: .seconds(1)).count == 1)
             await queue.close()
         }

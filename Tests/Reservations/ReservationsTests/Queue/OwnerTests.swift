@@ -1,3 +1,4 @@
+import Foundation
 import RedisLocks
 import ReservationStoreConformance
 import Reservations
@@ -204,5 +205,17 @@ struct OwnerTests {
         let holds = try await memory.ledger(ofItem: "shirt", after: 0, limit: 99).filter { $0.kind == .hold }
         #expect(holds.map(\.actor) == ["bob", "cid", "ann"])
         #expect(served.withLock { $0.first } != 4)
+    }
+
+    @Test("A line that had an owner with a greater token than Redis gives now is owned again all the same")
+    func countersBehind() async throws {
+        let store = InMemoryReservationStore()
+        try await store.stock(.counted("shirt"), 9)
+        _ = try await store.preparePartitions(1)
+        _ = try await store.takePartition(0, token: Int64(Date().timeIntervalSince1970 + 3600) * 1_000_000)
+        try await withQueueRig(store: store, { $0.partitions = 1 }) { rig, _ in
+            let outcome = try await rig.outcome(of: "ann")
+            #expect(outcome == "held")
+        }
     }
 }

@@ -23,7 +23,7 @@ struct QueueLoginTests {
 
             try trouble.begin()
             async let entries = queue.read(0, after: .start, limit: 1, wait: .seconds(60))
-            async let appended: Void = queue.append(RedisStreamQueueTests.names(0..<1), to: 0)
+            async let appended: Void = queue.append(StreamQueueRig.names(0..<1), to: 0)
             try await waitUntil("the log names the cause") { "\(log.entries)".contains(trouble.cause) }
             try trouble.end()
 
@@ -34,25 +34,6 @@ struct QueueLoginTests {
             #expect(await news.first { _ in true }?.served == 1)
             #expect(!"\(log.entries)".contains("secret"))
             await queue.close()
-        }
-    }
-
-    @Test("The strategy `locked` falls back while the login fails, as it does in an outage")
-    func fallbackInRealTime() async throws {
-        try await RedisTestServer.with { server in
-            let trouble = try LoginTrouble(.oldToken, on: [server])
-            try await RedisLocks.with(.node(server.url(user: "app", password: "secret"))) { locks in
-                try await locks.connect()
-                var options = Strategy.LockOptions()
-                options.wait = .milliseconds(500)
-                options.whenUnavailable = .fallback
-                var configuration = ReservationService.Configuration()
-                configuration.strategies["shirt"] = .locked(locks, options: options)
-                let service = try ReservationService(store: InMemoryReservationStore(), configuration: configuration)
-                try await service.inventory.set([StockLevel(.counted("shirt"), capacity: 1)], actor: "test")
-                try trouble.begin()
-                #expect(try await service.reserve([Line(.counted("shirt"))], for: "ann", key: "1").holder == "ann")
-            }
         }
     }
 }

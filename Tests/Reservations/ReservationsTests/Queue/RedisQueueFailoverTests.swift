@@ -6,12 +6,7 @@ import Testing
 /// change.
 @Suite("A queue on Redis Streams during a failover", .timeLimit(.minutes(5)))
 struct RedisQueueFailoverTests {
-    private typealias Queue = RedisStreamQueueTests
-
-    /// Makes the server a replica. Its master does not exist, because only the role matters.
-    private static func demote(_ server: RedisTestServer) throws {
-        _ = try server.command("REPLICAOF", "127.0.0.1", "1")
-    }
+    private typealias Queue = StreamQueueRig
 
     private static func connections(to server: RedisTestServer) throws -> Set<Substring> {
         let list = try server.command("CLIENT", "LIST").split(separator: "\n")
@@ -33,7 +28,7 @@ struct RedisQueueFailoverTests {
             try await Self.waitForListener(on: server)
             let old = try Self.connections(to: server)
             #expect(old.count == 3)
-            try Self.demote(server)
+            try Queue.demote(server)
             await #expect(throws: QueueError.self) { try await queue.append(Queue.names(1..<2), to: 0) }
             try await waitUntil("the old connections are gone") {
                 try old.isDisjoint(with: Self.connections(to: server))
@@ -47,16 +42,6 @@ struct RedisQueueFailoverTests {
             let progress = QueueProgress(served: 2, decided: 2, took: .milliseconds(5))
             try await queue.announce(progress, of: 0)
             #expect(await news.next() == progress)
-        }
-    }
-
-    @Test("A read that connects to a demoted master fails as unavailable, instead of reporting an empty queue")
-    func lateAddressInRealTime() async throws {
-        try await Queue.with(timeout: .milliseconds(300)) { queue, server in
-            try Self.demote(server)
-            await #expect { try await queue.read(0, after: .start, limit: 1, wait: .milliseconds(1)) } throws: {
-                ($0 as? QueueError)?.code == .unavailable
-            }
         }
     }
 
@@ -75,7 +60,7 @@ struct RedisQueueFailoverTests {
             try await read()
             let old = try Self.connections(to: server)
             #expect(old.count == 1)
-            try Self.demote(server)
+            try Queue.demote(server)
             await #expect { try await read() } throws: { ($0 as? QueueError)?.code == .unavailable }
             _ = try server.command("REPLICAOF", "NO", "ONE")
             try await waitUntil("the old connection is gone") { try old.isDisjoint(with: Self.connections(to: server)) }

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("A queue on a Cluster or behind Sentinels", .timeLimit(.minutes(5)))
 struct RedisQueueTopologyTests {
-    private typealias Queue = RedisStreamQueueTests
+    private typealias Queue = StreamQueueRig
 
     private func withQueue(_ url: String, _ body: (RedisStreamQueue) async throws -> Void) async throws {
         let queue = try RedisStreamQueue(url, configuration: .patient)

@@ -5,72 +5,51 @@ import Testing
 
 @Suite("A queue on Redis Streams", .timeLimit(.minutes(5)))
 struct RedisStreamQueueTests {
-    static func names(_ numbers: Range<Int>) -> [RequestName] {
-        numbers.map { RequestName(caller: "buyer-\($0)", key: "k") }
-    }
-
-    static func with(
-        _ options: RedisTestServer.Options = .init(), timeout: Duration? = nil,
-        _ body: (RedisStreamQueue, RedisTestServer) async throws -> Void
-    ) async throws {
-        try await RedisTestServer.with(options) { server in
-            var configuration = RedisStreamQueue.Configuration.patient
-            if let timeout { configuration.timeout = timeout }
-            let queue = try RedisStreamQueue(server.url, configuration: configuration)
-            let result: Result<Void, any Error>
-            do {
-                result = .success(try await body(queue, server))
-            } catch {
-                result = .failure(error)
-            }
-            await queue.close()
-            try result.get()
-        }
-    }
+    private typealias Queue = StreamQueueRig
 
     @Test("A read returns the entries after a position, in order and up to the limit")
     func reading() async throws {
-        try await Self.with { queue, _ in
+        try await Queue.with { queue, _ in
             #expect(try await queue.lastPosition(of: 0) == nil)
             #expect(try await queue.read(0, after: .start, limit: 10, wait: .milliseconds(1)) == [])
-            try await queue.append(Self.names(0..<5), to: 0)
-            try await queue.append(Self.names(9..<10), to: 1)
+            try await queue.append(Queue.names(0..<5), to: 0)
+            try await queue.append(Queue.names(9..<10), to: 1)
             let all = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
-            #expect(all.map(\.request) == Self.names(0..<5))
+            #expect(all.map(\.request) == Queue.names(0..<5))
             #expect(all.map(\.position) == all.map(\.position).sorted())
             let some = try await queue.read(0, after: all[1].position, limit: 2, wait: .seconds(1))
-            #expect(some.map(\.request) == Self.names(2..<4))
+            #expect(some.map(\.request) == Queue.names(2..<4))
             #expect(try await queue.lastPosition(of: 0) == all[4].position)
         }
     }
 
     @Test("A blocking read returns an entry as soon as it is appended")
     func blocking() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             async let entries = queue.read(0, after: .start, limit: 10, wait: .seconds(60))
             try await waitUntil("somebody waits") {
                 try server.command("INFO", "clients").contains("blocked_clients:1")
             }
-            try await queue.append(Self.names(0..<1), to: 0)
-            #expect(try await entries.map(\.request) == Self.names(0..<1))
+            try await queue.append(Queue.names(0..<1), to: 0)
+            #expect(try await entries.map(\.request) == Queue.names(0..<1))
         }
     }
 
     @Test("Trimming removes the served entries, and no later ones")
     func trimming() async throws {
-        try await Self.with { queue, server in
-            try await queue.append(Self.names(0..<5), to: 0)
-            try await queue.touch(Self.names(0..<5), in: 0)
+        try await Queue.with { queue, server in
+            try await queue.append(Queue.names(0..<5), to: 0)
+            try await queue.touch(Queue.names(0..<5), in: 0)
             let all = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
-            try await queue.trim(0, through: all[2].position, decided: Self.names(0..<3))
+            try await queue.trim(0, through: all[2].position, decided: Queue.names(0..<3))
             let left = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
-            #expect(left.map(\.request) == Self.names(3..<5))
+            #expect(left.map(\.request) == Queue.names(3..<5))
             #expect(try server.command("ZCARD", "{rsv:q:0}:seen") == "2")
-            try await queue.trim(0, through: all[4].position, decided: Self.names(3..<5))
+            try await queue.trim(0, through: all[4].position, decided: Queue.names(3..<5))
             #expect(try await queue.lastPosition(of: 0) == all[4].position)
             // A touch removes presence records that are days old.
             try server.command("ZADD", "{rsv:q:0}:seen", "1000", "long\ngone")
-            try await queue.touch(Self.names(7..<8), in: 0)
+            try await queue.touch(Queue.names(7..<8), in: 0)
             #expect(try server.command("ZCARD", "{rsv:q:0}:seen") == "1")
         }
     }
@@ -82,7 +61,7 @@ struct RedisStreamQueueTests {
             [String(repeating: "x", count: 200), String(repeating: "é", count: 100)],
         ])
     func strangeNames(texts: [String]) async throws {
-        try await Self.with { queue, _ in
+        try await Queue.with { queue, _ in
             let name = RequestName(caller: texts[0], key: texts[1])
             try await queue.append([name], to: 0)
             let entries = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
@@ -96,7 +75,7 @@ struct RedisStreamQueueTests {
 
     @Test("A request is silent if it was neither touched nor appended recently")
     func silence() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             // These entries have old timestamps.
             for caller in ["ann", "bob", "cid"] {
                 try server.command(
@@ -121,7 +100,7 @@ struct RedisStreamQueueTests {
 
     @Test("Appending a request again makes it count as present at its first entry")
     func sentAgain() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let ann = RequestName(caller: "ann", key: "k")
             // This entry has an old timestamp.
             try server.command("XADD", "{rsv:q:0}", "1000-0", "c", "ann", "k", "k", "n", "1")
@@ -134,7 +113,7 @@ struct RedisStreamQueueTests {
 
     @Test("An absent buyer is silent even if the server's clock was ahead when the entry was written")
     func clockWasAhead() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let (ann, ben) = (RequestName(caller: "ann", key: "k"), RequestName(caller: "ben", key: "k"))
             let late: UInt64 = 4_000_000_000_000
             try server.command("XADD", "{rsv:q:0}", "\(late)-0", "c", "ann", "k", "k", "n", "1")
@@ -149,7 +128,7 @@ struct RedisStreamQueueTests {
 
     @Test("No request becomes silent because the server restarted with older data")
     func oldMemory() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let ann = RequestName(caller: "ann", key: "k")
             try server.command("XADD", "{rsv:q:0}", "1000-0", "c", "ann", "k", "k", "n", "1")
             try server.command("SAVE")
@@ -164,7 +143,7 @@ struct RedisStreamQueueTests {
     @Test(
         "A buyer who left and rejoined still counts as present after the old entry is trimmed")
     func comesAgain() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let ann = RequestName(caller: "ann", key: "k")
             // The entries are old, so only the touch makes Ann present.
             for number in ["1", "2"] {
@@ -184,16 +163,16 @@ struct RedisStreamQueueTests {
 
     @Test("Reads skip entries that another program has written to the stream")
     func foreignEntries() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let many = Array(repeating: "x", count: 3_000)
             _ = try server.send(["XADD", "{rsv:q:0}", "*", "long", String(repeating: "x", count: 70_000)])
             _ = try server.send(["XADD", "{rsv:q:0}", "*"] + many)
             for _ in 0..<5 { try server.command("XADD", "{rsv:q:0}", "*", "who", "knows", "what", "this", "is", "?") }
             try server.command("XADD", "{rsv:q:0}", "*", "a", "b")
-            try await queue.append(Self.names(0..<2), to: 0)
+            try await queue.append(Queue.names(0..<2), to: 0)
             for limit in [1, 2, 6, 100] {
                 let entries = try await queue.read(0, after: .start, limit: limit, wait: .seconds(1))
-                #expect(entries.first?.request == Self.names(0..<1).first)
+                #expect(entries.first?.request == Queue.names(0..<1).first)
             }
             // The reply that gives the stream's last position includes the last entry.
             _ = try server.send(["XADD", "{rsv:q:0}", "*", "long", String(repeating: "x", count: 70_000)])
@@ -203,7 +182,7 @@ struct RedisStreamQueueTests {
 
     @Test("An entry that is too large to read causes an error that says how to delete it")
     func hugeEntry() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             _ = try server.send(["XADD", "{rsv:q:0}", "*", "long", String(repeating: "x", count: 2_000_000)])
             let reading = await Self.refusal { () async throws(QueueError) in
                 _ = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
@@ -220,7 +199,7 @@ struct RedisStreamQueueTests {
 
     @Test("Invalid announcements are ignored")
     func foreignAnnouncements() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let news = await queue.announcements(of: 0)
             try await waitUntil("somebody listens") {
                 try server.command("PUBSUB", "NUMSUB", "{rsv:q:0}:served").contains("1")
@@ -236,7 +215,7 @@ struct RedisStreamQueueTests {
 
     @Test("Announcements reach subscribers, also after a server restart")
     func announcements() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             var news = await queue.announcements(of: 0).makeAsyncIterator()
             for served: Int64 in [1, 2] {
                 try await waitUntil("somebody listens") {
@@ -255,8 +234,8 @@ struct RedisStreamQueueTests {
     func restarts() async throws {
         var options = RedisTestServer.Options()
         options.isPersistent = true
-        try await Self.with(options) { queue, server in
-            try await queue.append(Self.names(0..<3), to: 0)
+        try await Queue.with(options) { queue, server in
+            try await queue.append(Queue.names(0..<3), to: 0)
             let before = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
             try await RedisTestServer.blocking { try server.restart() }
             try await waitUntil("the server is back") { (try? await queue.lastPosition(of: 0)) != nil }
@@ -269,15 +248,15 @@ struct RedisStreamQueueTests {
                     return false
                 }
             }
-            try await queue.append(Self.names(5..<6), to: 0)
+            try await queue.append(Queue.names(5..<6), to: 0)
             let after = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
-            #expect(after.map(\.request) == Self.names(5..<6))
+            #expect(after.map(\.request) == Queue.names(5..<6))
         }
     }
 
     @Test("Closing the queue ends reads and subscriptions, and later calls fail with `closed`")
     func closing() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let reader = Task { try await queue.read(0, after: .start, limit: 10, wait: .seconds(60)) }
             let listener = Task { for await _ in await queue.announcements(of: 0) {} }
             try await waitUntil("both wait") {
@@ -287,7 +266,7 @@ struct RedisStreamQueueTests {
             await queue.close()
             await #expect { try await reader.value } throws: { ($0 as? QueueError)?.code == .closed }
             await listener.value
-            await #expect { try await queue.append(Self.names(0..<1), to: 0) } throws: {
+            await #expect { try await queue.append(Queue.names(0..<1), to: 0) } throws: {
                 ($0 as? QueueError)?.code == .closed
             }
             await #expect { try await queue.read(1, after: .start, limit: 1, wait: .seconds(1)) } throws: {
@@ -300,16 +279,16 @@ struct RedisStreamQueueTests {
 
     @Test("A cancelled read ends at once, and the next read works")
     func cancelling() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             let reader = Task { try await queue.read(0, after: .start, limit: 10, wait: .seconds(60)) }
             try await waitUntil("somebody waits") {
                 try server.command("INFO", "clients").contains("blocked_clients:1")
             }
             reader.cancel()
             await #expect { try await reader.value } throws: { ($0 as? QueueError)?.code == .cancelled }
-            try await queue.append(Self.names(0..<1), to: 0)
+            try await queue.append(Queue.names(0..<1), to: 0)
             let entries = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
-            #expect(entries.map(\.request) == Self.names(0..<1))
+            #expect(entries.map(\.request) == Queue.names(0..<1))
         }
     }
 
@@ -321,7 +300,7 @@ struct RedisStreamQueueTests {
             for (secret, isKnown) in [("s3cret", true), ("wr0ng", false)] {
                 let queue = try RedisStreamQueue(server.url(user: "worker", password: secret), configuration: .patient)
                 let error = await Self.refusal { () async throws(QueueError) in
-                    try await queue.append(Self.names(0..<1), to: 0)
+                    try await queue.append(Queue.names(0..<1), to: 0)
                 }
                 #expect(error?.code == .misconfigured, "\(String(describing: error))")
                 #expect(error?.message.contains(secret) == false)
@@ -335,8 +314,8 @@ struct RedisStreamQueueTests {
     func oldServer() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["rename-command ZMSCORE \"\""]
-        try await Self.with(options) { queue, _ in
-            try await queue.append(Self.names(0..<1), to: 0)
+        try await Queue.with(options) { queue, _ in
+            try await queue.append(Queue.names(0..<1), to: 0)
             let entries = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
             let error = await Self.refusal { () async throws(QueueError) in
                 _ = try await queue.silent(among: entries, of: 0, for: .seconds(60))
@@ -366,35 +345,12 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("Calls to a paused server fail as unavailable instead of hanging")
-    func awayInRealTime() async throws {
-        try await Self.with(timeout: .milliseconds(300)) { queue, server in
-            try await queue.append(Self.names(0..<1), to: 0)
-            try server.pause()
-            await #expect { try await queue.append(Self.names(1..<2), to: 0) } throws: {
-                ($0 as? QueueError)?.code == .unavailable
-            }
-            await #expect { try await queue.read(0, after: .start, limit: 1, wait: .milliseconds(1)) } throws: {
-                ($0 as? QueueError)?.code == .unavailable
-            }
-            try server.resume()
-            try await waitUntil("the server is back") { (try? await queue.lastPosition(of: 0)) != nil }
-        }
-    }
-
     @Test("`bury` stores the request and the reason in the dead-letter stream")
     func burying() async throws {
-        try await Self.with { queue, server in
+        try await Queue.with { queue, server in
             try await queue.bury(RequestName(caller: "ann", key: "k"), of: 0, reason: "Why not.")
             let dead = try server.command("XRANGE", "{rsv:q:0}:dead", "-", "+")
             for word in ["ann", "k", "Why not."] { #expect(dead.contains(word)) }
         }
-    }
-}
-
-extension RedisStreamQueue {
-    /// Appends each request with the number 1.
-    func append(_ names: [RequestName], to partition: Int) async throws(QueueError) {
-        try await append(names.map { WaitingRequest(name: $0, number: 1) }, to: partition)
     }
 }

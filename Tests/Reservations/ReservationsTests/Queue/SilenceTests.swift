@@ -143,7 +143,7 @@ struct SilenceTests {
         "An owner whose ownerships are shorter than the silence skips silent buyers, too, but not after an outage of the queue",
         arguments: [false, true])
     func shortOwnerships(isAfterOutage: Bool) async throws {
-        let (hand, store) = (Hand(), LongOwnershipTests.CountedStore())
+        let (hand, store) = (Hand(), CountedStore())
         var configuration = RedisLocks.Configuration()
         configuration.maximumHold = .seconds(2)
         (configuration.ttl, configuration.maximumTTL) = (.seconds(1), .seconds(1))

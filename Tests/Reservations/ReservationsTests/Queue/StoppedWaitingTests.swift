@@ -11,14 +11,6 @@ import Testing
 struct StoppedWaitingTests {
     private let lines = [Line(.counted("shirt"))]
 
-    private static func told(_ body: () async throws(ReservationError) -> Reservation) async -> String {
-        do throws(ReservationError) {
-            return try await body().state.rawValue
-        } catch {
-            return error.code.name
-        }
-    }
-
     @Test("is told of the hold that was made before")
     func decidedBefore() async throws {
         let (decided, gate) = (Gate(), Gate())
@@ -36,7 +28,8 @@ struct StoppedWaitingTests {
             try await memory.stock(.counted("shirt"), 5)
             memory.set(held)
             let waiting = Task {
-                await Self.told { () async throws(ReservationError) in try await rig.service.reserve(lines, for: "ann")
+                await stateOrError { () async throws(ReservationError) in
+                    try await rig.service.reserve(lines, for: "ann")
                 }
             }
             await decided.wait()
@@ -60,7 +53,7 @@ struct StoppedWaitingTests {
         try await withQueueRig(store: memory) { [lines] rig, _ in
             try await memory.stock(.counted("shirt"), 5)
             memory.set(broken)
-            let told = await Self.told { () async throws(ReservationError) in
+            let told = await stateOrError { () async throws(ReservationError) in
                 try await rig.service.reserve(lines, for: "ann")
             }
             #expect(told == "outcome-unknown")
@@ -74,7 +67,7 @@ struct StoppedWaitingTests {
         let told = Mutex<Task<String, Never>?>(nil)
         try await withQueueRig(store: memory, { $0.ownsPartitions = false }) { [lines] rig, _ in
             let task = Task {
-                await Self.told { () async throws(ReservationError) in
+                await stateOrError { () async throws(ReservationError) in
                     try await rig.service.reserve(lines, for: "ann", key: "k")
                 }
             }
@@ -124,46 +117,9 @@ struct StoppedWaitingTests {
     /// A call of the same buyer, under the same key each time.
     private static func ask(_ rig: QueueRig, for lines: [Line]) -> Task<String, Never> {
         Task {
-            await told { () async throws(ReservationError) in
+            await stateOrError { () async throws(ReservationError) in
                 try await rig.service.reserve(lines, for: "ann", key: "k")
             }
-        }
-    }
-
-    private static func waiting(_ store: InMemoryReservationStore) async throws -> Int {
-        try await store.lag().map(\.waiting).reduce(0, +)
-    }
-
-    @Test("just when the wait is over, gives up the place")
-    func cancelledLateInRealTime() async throws {
-        let (leaving, gate, turn) = (Gate(), Gate(), Gate())
-        let memory = InMemoryReservationStore()
-        var faults = InMemoryReservationStore.Faults()
-        faults.before = { method in
-            if method == .withdraw {
-                leaving.open()
-                await gate.wait()
-            }
-            return nil
-        }
-        let slow = faults
-        try await withQueueRig(store: ProbedQueueStore(memory, closedBy: turn), { $0.maximumWait = .seconds(1) }) {
-            [lines] rig, _ in
-            defer {
-                gate.open()
-                turn.open()
-            }
-            try await memory.stock(.counted("shirt"), 5)
-            memory.set(slow)
-            let waiting = Task {
-                await Self.told { () async throws(ReservationError) in try await rig.service.reserve(lines, for: "ann")
-                }
-            }
-            await leaving.wait()
-            waiting.cancel()
-            gate.open()
-            #expect(await waiting.value == "cancelled")
-            #expect(try await Self.waiting(memory) == 0)
         }
     }
 
@@ -203,7 +159,7 @@ struct StoppedWaitingTests {
             }
             try await memory.stock(.counted("shirt"), 5)
             let first = Self.ask(rig, for: lines)
-            try await waitUntil("she waits") { try await Self.waiting(memory) == 1 }
+            try await waitUntil("she waits") { try await waitingCount(in: memory) == 1 }
             let second = Self.ask(rig, for: lines)
             await coming.wait()
             first.cancel()
@@ -211,8 +167,8 @@ struct StoppedWaitingTests {
             #expect(await first.value == "outcome-unknown")
             gate.open()
             #expect(await second.value == "failed")
-            try await waitUntil("nobody stands in line") { try await Self.waiting(memory) == 0 }
-            #expect(try await Self.waiting(memory) == 0)
+            try await waitUntil("nobody stands in line") { try await waitingCount(in: memory) == 0 }
+            #expect(try await waitingCount(in: memory) == 0)
         }
     }
 }

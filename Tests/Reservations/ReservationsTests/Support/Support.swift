@@ -82,3 +82,11 @@ func withRig(
             }
         }, body)
 }
+
+extension ReservationService.Configuration {
+    static func with(_ strategy: Strategy) -> Self {
+        var configuration = Self()
+        configuration.strategy = strategy
+        return configuration
+    }
+}

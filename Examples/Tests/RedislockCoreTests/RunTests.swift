@@ -4,16 +4,6 @@ import Testing
 
 @Suite("redislock run", .timeLimit(.minutes(5)))
 struct RunTests {
-    /// Runs `command` under the lock "job" on `server`.
-    private func run(
-        _ server: RedisTestServer, _ options: [String] = [], command: [String],
-        environment: [String: String] = [:], input: String = ""
-    ) async throws -> Tool.Finished {
-        try await Tool.run(
-            .path(Tool.path), ["run", "--node", server.url, "--key", "job"] + options + ["--"] + command,
-            environment: environment, input: input)
-    }
-
     @Test(
         "run exits with the command's status, or with 128 + n after signal n",
         arguments: [("exit 0", 0), ("exit 7", 7), ("exit 74", 74), ("kill -TERM $$", 143), ("kill -KILL $$", 137)])
@@ -72,16 +62,6 @@ struct RunTests {
                 }
             }
             #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 })
-        }
-    }
-
-    @Test("run renews the lock, and so keeps it for longer than its ttl")
-    func renewsInRealTime() async throws {
-        try await RedisTestServer.with { server in
-            let script = "sleep 5; exec redis-cli -p \(server.port) get job"
-            let result = try await run(server, ["--ttl", "3s"], command: ["sh", "-c", script])
-            #expect(result.status == 0)
-            #expect(result.output.count > 10, "the owner value: \(result.output)")
         }
     }
 
@@ -149,7 +129,7 @@ struct RunTests {
                 let line = try await lines.next()
                 let command = try #require(line.flatMap { pid_t($0) })
                 try await waitUntil("the command has ended") { kill(command, 0) == -1 }
-                let other = try await self.run(server, ["--wait", "300ms"], command: ["echo", "never"])
+                let other = try await run(server, ["--wait", "300ms"], command: ["echo", "never"])
                 #expect(other.status == 75)
                 try running.send(.terminate)
             }
@@ -185,20 +165,11 @@ struct RunTests {
                 let command = try #require(line.flatMap { pid_t($0) })
                 try await waitUntil("the command has ended") { kill(command, 0) == -1 }
                 try running.send(signal)
-                let other = try await self.run(server, ["--wait", "300ms"], command: ["echo", "never"])
+                let other = try await run(server, ["--wait", "300ms"], command: ["echo", "never"])
                 #expect(other.status == 75)
                 try running.send(.terminate)
             }
             #expect(result.status == 0)
-        }
-    }
-
-    @Test("If --minimum-hold equals --maximum-hold, run exits with the command's status although the lease ends later")
-    func minimumIsMaximumHoldInRealTime() async throws {
-        try await RedisTestServer.with { server in
-            let result = try await run(
-                server, ["--ttl", "1s", "--minimum-hold", "2s", "--maximum-hold", "2s"], command: ["true"])
-            #expect(result.status == 0, "\(result.errors)")
         }
     }
 
@@ -258,21 +229,6 @@ struct RunTests {
             let result = try await Tool.run(
                 "run", "--key", "job", "--", "echo", "yes", environment: ["REDISLOCK_NODES": server.url])
             #expect(result.output == "yes\n")
-        }
-    }
-
-    @Test("With -v, run logs the acquisition, renewal and release to stderr")
-    func verboseInRealTime() async throws {
-        try await RedisTestServer.with { server in
-            let result = try await run(server, ["-v", "--ttl", "3s"], command: ["sh", "-c", "sleep 2; echo out"])
-            #expect(result.status == 0)
-            #expect(result.output == "out\n")
-            let token = try #require(try server.lastToken())
-            for word in [
-                "Acquired the lock.", "token=\(token)", "waited=", "Renewed", "has ended", "Released the lock.",
-            ] {
-                #expect(result.errors.contains(word), "\(word) in \(result.errors)")
-            }
         }
     }
 }

@@ -3,25 +3,15 @@ import InMemoryLogging
 import Logging
 import RedisLocks
 import ReservationStoreConformance
-import Reservations
 import Synchronization
 import TestSupport
 import Testing
 
-/// A line's owner has a lock, and locks may not be held for ever.
-@Suite("Long ownerships", .timeLimit(.minutes(5)))
-struct LongOwnershipTests {
-    /// Counts who takes the line over.
-    final class CountedStore: QueueingStoreWrapper {
-        let queueing: any QueueingReservationStore = InMemoryReservationStore()
-        private let count = Mutex(0)
-        var takeovers: Int { count.withLock { $0 } }
+@testable import Reservations
 
-        func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
-            count.withLock { $0 += 1 }
-            return try await queueing.takePartition(partition, token: token)
-        }
-    }
+@Suite("Owners and buyers whose time in a line runs out", .timeLimit(.minutes(5)))
+struct LongWaitTests {
+    private let lines = [Line(.counted("shirt"))]
 
     @Test("An owner gives the line's lock back before it has had it for too long, and nothing is lost")
     func inGoodOrderInRealTime() async throws {
@@ -49,15 +39,37 @@ struct LongOwnershipTests {
         await locks.shutdown()
     }
 
-    @Test("A line that had an owner with a greater token than Redis gives now is owned again all the same")
-    func countersBehind() async throws {
-        let store = InMemoryReservationStore()
-        try await store.stock(.counted("shirt"), 9)
-        _ = try await store.preparePartitions(1)
-        _ = try await store.takePartition(0, token: Int64(Date().timeIntervalSince1970 + 3600) * 1_000_000)
-        try await withQueueRig(store: store, { $0.partitions = 1 }) { rig, _ in
-            let outcome = try await rig.outcome(of: "ann")
-            #expect(outcome == "held")
+    @Test("A buyer who stops waiting just when the wait is over gives up the place")
+    func cancelledLateInRealTime() async throws {
+        let (leaving, gate, turn) = (Gate(), Gate(), Gate())
+        let memory = InMemoryReservationStore()
+        var faults = InMemoryReservationStore.Faults()
+        faults.before = { method in
+            if method == .withdraw {
+                leaving.open()
+                await gate.wait()
+            }
+            return nil
+        }
+        let slow = faults
+        try await withQueueRig(store: ProbedQueueStore(memory, closedBy: turn), { $0.maximumWait = .seconds(1) }) {
+            [lines] rig, _ in
+            defer {
+                gate.open()
+                turn.open()
+            }
+            try await memory.stock(.counted("shirt"), 5)
+            memory.set(slow)
+            let waiting = Task {
+                await stateOrError { () async throws(ReservationError) in
+                    try await rig.service.reserve(lines, for: "ann")
+                }
+            }
+            await leaving.wait()
+            waiting.cancel()
+            gate.open()
+            #expect(await waiting.value == "cancelled")
+            #expect(try await waitingCount(in: memory) == 0)
         }
     }
 }

@@ -344,17 +344,3 @@ private final class Chain: Sendable {
 private struct BodyFailure: Error {
     let number: Int
 }
-
-/// Runs `body` with a private server and a client for it.
-func withLocks(
-    _ options: RedisTestServer.Options = .init(),
-    configuration: RedisLocks.Configuration = .patient,
-    logger: Logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }),
-    _ body: (RedisTestServer, RedisLocks) async throws -> Void
-) async throws {
-    try await RedisTestServer.with(options) { server in
-        try await RedisLocks.with(.node(server.url), configuration: configuration, logger: logger) { locks in
-            try await body(server, locks)
-        }
-    }
-}

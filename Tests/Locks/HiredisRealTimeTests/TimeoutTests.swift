@@ -193,17 +193,4 @@ struct TimeoutTests {
             }
         }
     }
-
-    @Test("A command whose deadline has already passed is not sent")
-    func passedDeadline() async throws {
-        try await RedisTestServer.with { server in
-            try await withClient(server.url) { client in
-                _ = try await client.command("PING")
-                let error = await client.failure(of: "SET", "x", "1", timeout: .zero)
-                #expect(error?.code == .timedOut)
-                #expect(error?.outcome == .notApplied)
-                #expect(try await client.command("EXISTS", "x") == .integer(0))
-            }
-        }
-    }
 }

@@ -96,3 +96,15 @@ final class Countdown: Sendable {
 
     var isOver: Bool { left.withLock { $0 == 0 } }
 }
+
+/// Counts who takes the line over.
+final class CountedStore: QueueingStoreWrapper {
+    let queueing: any QueueingReservationStore = InMemoryReservationStore()
+    private let count = Mutex(0)
+    var takeovers: Int { count.withLock { $0 } }
+
+    func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
+        count.withLock { $0 += 1 }
+        return try await queueing.takePartition(partition, token: token)
+    }
+}

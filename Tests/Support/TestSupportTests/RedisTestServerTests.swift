@@ -157,6 +157,16 @@ struct RedisTestServerTests {
         #expect(error.description.contains("no-such-directive"))
     }
 
+    @Test("without redis-server, the error names its package and scripts/test")
+    func notInstalled() async throws {
+        let child = try await #require(processExitsWith: .success, observing: [\.standardOutputContent]) {
+            setenv("PATH", "/nowhere", 1)
+            do { _ = try RedisTestServer() } catch { printUnbuffered("\(error)") }
+        }
+        #expect(child.output.contains("apt-get install redis-server"))
+        #expect(child.output.contains("scripts/test"))
+    }
+
     @Test("a server that has shut itself down can be terminated without an error, and restarted")
     func endsByItself() async throws {
         try await RedisTestServer.with { server in

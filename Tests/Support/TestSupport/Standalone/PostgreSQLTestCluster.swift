@@ -211,6 +211,7 @@ extension PostgreSQLTestCluster {
     private static func makeCertificates(
         _ supervisor: ProcessSupervisor, _ user: ServerUser?
     ) throws(TestSupportError) {
+        try InstalledProgram.folder(of: "openssl", fromPackage: "openssl")
         let folder = supervisor.folder
         for (key, certificate) in [("data/server.key", "data/server.crt"), ("other.key", "other.crt")] {
             let (program, arguments) = command(
@@ -267,8 +268,7 @@ extension PostgreSQLTestCluster {
 
     /// Finds a folder with all required programs. The `PATH` comes first, but Debian does not put them all there.
     private static func findPrograms() throws(TestSupportError) -> String {
-        let path = getenv("PATH").map { String(cString: $0) } ?? ""
-        var folders = path.split(separator: ":").map(String.init)
+        var folders: [String] = []
         for base in ["/usr/lib/postgresql", "/usr/pgsql"] {
             let versions = entries(of: base).compactMap { Int($0) }.sorted(by: >)
             folders += versions.map { "\(base)/\($0)/bin" }
@@ -276,9 +276,8 @@ extension PostgreSQLTestCluster {
         for base in ["/opt/homebrew/opt", "/usr/local/opt"] {
             folders += entries(of: base).filter { $0.hasPrefix("postgresql") }.sorted(by: >).map { "\(base)/\($0)/bin" }
         }
-        let needed = ["postgres", "initdb", "psql", "createdb"]
-        for folder in folders where needed.allSatisfy({ access("\(folder)/\($0)", X_OK) == 0 }) { return folder }
-        throw TestSupportError("PostgreSQL's server is not installed: on Debian, apt-get install postgresql.")
+        return try InstalledProgram.folder(
+            of: "postgres", "initdb", "psql", "createdb", fromPackage: "postgresql", otherFolders: folders)
     }
 
     private static func entries(of path: String) -> [String] {

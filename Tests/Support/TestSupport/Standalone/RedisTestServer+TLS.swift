@@ -17,6 +17,7 @@ extension RedisTestServer {
 
         /// Creates a certificate authority, and the server certificate that it issues.
         func makeCertificates(_ supervisor: ProcessSupervisor) throws(TestSupportError) {
+            try InstalledProgram.folder(of: "openssl", fromPackage: "openssl")
             let folder = supervisor.folder
             // The keys have the same type, because only then does OpenSSL compare a key with a certificate when it
             // reads the files.

@@ -53,6 +53,7 @@ package final class RedisTestServer: Sendable {
 
     /// Starts a server and waits until it answers.
     package init(_ options: Options = Options()) throws {
+        try InstalledProgram.folder(of: "redis-server", fromPackage: "redis-server")
         self.options = options
         folder = try makeTemporaryDirectory()
         do {

@@ -24,8 +24,9 @@ package enum TestPooler {
 
             """
         try POSIX.writeFile(settings, to: file)
-        let program = access("/usr/sbin/pgbouncer", X_OK) == 0 ? "/usr/sbin/pgbouncer" : "pgbouncer"
-        try supervisor.start(program, [file] + (getuid() == 0 ? ["-u", "nobody"] : []))
+        let programs = try InstalledProgram.folder(
+            of: "pgbouncer", fromPackage: "pgbouncer", otherFolders: ["/usr/sbin"])
+        try supervisor.start("\(programs)/pgbouncer", [file] + (getuid() == 0 ? ["-u", "nobody"] : []))
         try await waitUntil("the pooler is ready") {
             (try? POSIX.readFile("\(supervisor.folder)/log"))?.contains("process up") == true
         }

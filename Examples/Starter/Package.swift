@@ -5,7 +5,7 @@ let package = Package(
     name: "Starter",
     platforms: [.macOS(.v15)],
     dependencies: [
-        // In your copy, put the path of your checkout here, or use `.package(url:branch:traits:)`.
+        // In your copy, put the path of your checkout here, or use `.package(url:from:traits:)`.
         .package(name: "swift-redis-locks", path: "../..", traits: ["ConfigurationSupport"]),
         .package(url: "https://github.com/apple/swift-configuration", from: "1.0.2", traits: []),
         .package(url: "https://github.com/apple/swift-log", from: "1.6.0"),

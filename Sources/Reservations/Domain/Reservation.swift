@@ -100,8 +100,9 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
 /// let hold = try await service.reserve([Line(.counted("shirt"))], for: "buyer-7", key: "click-1")
 /// print(hold.state, hold.expiresAt)  // held, for five minutes by default
 ///
-/// let sold = try await service.confirm(hold.id, for: "buyer-7", key: "payment-123")
-/// print(sold.state)  // confirmed
+/// if case .sold(let sale) = try await service.applyPayment("payment-123", to: hold.id, for: "buyer-7") {
+///     print(sale.state)  // confirmed
+/// }
 /// ```
 ///
 /// A reservation begins as a hold, which lasts until it is confirmed, is cancelled or expires:

@@ -7,11 +7,12 @@ import ServiceLifecycle
 /// let service = try ReservationService(store: store, logger: logger)
 /// let hold = try await service.reserve([Line(.seat("concert", "A12"))], for: "buyer-7", key: "click-1")
 /// // The buyer pays, outside any transaction.
-/// try await service.confirm(hold.id, for: "buyer-7", key: paymentID)
+/// let verdict = try await service.applyPayment(paymentID, to: hold.id, for: "buyer-7")
 /// ```
 ///
-/// A purchase has three steps: you hold the units, the buyer pays, and you confirm the hold. Nothing is locked during
-/// the payment. A hold that is neither confirmed nor cancelled expires by itself.
+/// A purchase has three steps: you hold the units, the buyer pays, and you apply the payment to the hold. The
+/// ``PaymentVerdict`` tells you whether to refund. Nothing is locked during the payment, and a hold that is neither sold
+/// nor cancelled expires by itself.
 ///
 /// Create one service in each process and share it, so that concurrent calls can share a commit. Call ``run()``
 /// in a task or a `ServiceGroup` to free the units of expired holds.
@@ -275,21 +276,21 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Confirms a hold after the buyer has paid, which turns its held units into sold units.
+    /// Confirms a hold that needs no payment, which turns its held units into sold units.
     ///
-    /// Pass the payment's id as the key. If you repeat the call with the same key, it returns the same reservation. A
-    /// call with another key is refused as a second payment. Without keys, the service cannot tell a second payment
-    /// from a repeated call, and both succeed.
+    /// If money is involved, use ``applyPayment(_:to:for:)``, because an error of this call does not tell you whether to
+    /// refund.
+    ///
+    /// If you repeat the call with the same key, it returns the same reservation. A call with another key is refused.
+    /// Without keys, the service cannot tell a second confirmation from a repeated call, and both succeed.
     ///
     /// By default, you cannot confirm a hold that has expired. With ``Configuration/LateConfirmation/rehold``, the call
     /// sells the units anyway if they are still free, and returns a reservation with a new id.
     ///
-    /// An error of this call does not tell you whether to refund. For payments, use ``applyPayment(_:to:for:)``.
-    ///
     /// - Parameters:
     ///   - id: the id of the hold.
     ///   - holder: the buyer who owns the hold.
-    ///   - key: the idempotency key, normally the payment's id. It is stored as ``Reservation/reference``.
+    ///   - key: the idempotency key. It is stored as ``Reservation/reference``.
     /// - Returns: the reservation in its current state. That is `confirmed`, unless you repeat the call after the state
     ///   has changed.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:

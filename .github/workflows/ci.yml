@@ -20,13 +20,13 @@ jobs:
         # For each change, the areas run side by side. Every night, `.ci/run` runs beside the parts of `scripts/test --full`.
         part: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "imports", "optimized", "harness", "fresh-system"]'
+          && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "imports", "optimized", "harness", "fresh-system", "fresh-swiftpm"]'
           || '["locks", "reservations", "cli", "service", "docs"]') }}
     container:
       image: swift:6.3-bookworm
       # Tests write to /dev/shm if it has 4 GB and allows executables. The init process reaps their orphans.
       # Only the fresh system needs to mount.
-      options: --init --tmpfs /dev/shm:rw,exec,size=6g ${{ matrix.part == 'fresh-system' && '--privileged' || '' }}
+      options: --init --tmpfs /dev/shm:rw,exec,size=6g ${{ startsWith(matrix.part, 'fresh-') && '--privileged' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -64,9 +64,10 @@ check_thread_ids() {
     cd "$optimized_folder/release" && "$ROOT/scripts/check-thread-ids" "$@"
 }
 
+# fresh_system scripts|swiftpm
 fresh_system() {
     local status=0
-    limited 4800 scripts/test.d/fresh-system.sh "$logs/versions" || status=$?
+    limited 4800 scripts/test.d/fresh-system.sh "$1" "$logs/versions" || status=$?
     # A run that asks for this part by name must not pass without it.
     [[ $status -ne 77 || -z $parts ]] || return 1
     return "$status"

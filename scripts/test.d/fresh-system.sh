@@ -1,9 +1,29 @@
 #!/usr/bin/env bash
-# fresh-system.sh [FILE]: runs the README's two commands as a newcomer, in a clone of HEAD on a minimal Debian unstable.
+# fresh-system.sh scripts|swiftpm [FILE]: runs the README's two scripts, or its commands for SwiftPM, as a newcomer, in a clone
+# of HEAD on a minimal Debian unstable.
 # Appends the version of its Swift to FILE. It needs debootstrap, and root or a sudo that asks for no password.
 # shellcheck source=../lib.sh
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 PATH+=:/usr/sbin:/sbin
+
+# block FILE WORDS: prints the code block of that file which has these words.
+block() {
+    awk -v words="$2" '/^```/ { if (is_inside && index(text, words)) printf "%s", text; is_inside = !is_inside; text = ""; next }
+        { text = text $0 "\n" }' "$ROOT/$1" | grep . || die "$1 has no code block with '$2'."
+}
+
+# readme_commands scripts|swiftpm
+readme_commands() {
+    if [[ $1 == scripts ]]; then
+        block README.md ./scripts/test
+    else
+        # Answer apt's questions, and keep its servers away from the ports of this machine.
+        echo "echo 'APT::Get::Assume-Yes true;' | sudo tee /etc/apt/apt.conf.d/99yes"
+        echo "printf '#!/bin/sh\\nexit 101\\n' | sudo install /dev/stdin /usr/sbin/policy-rc.d"
+        block CONTRIBUTING.md LIBRARY_PATH
+        block README.md 'swift test'
+    fi
+}
 
 # Saves what the new system takes over from this user and this machine.
 save_settings() {
@@ -68,7 +88,7 @@ install_swift() {
 add_newcomer() {
     inside root useradd --create-home newcomer
     printf '%s\n' 'newcomer ALL=NOPASSWD: ALL' 'Defaults env_keep += "*_proxy"' >"$system/etc/sudoers.d/newcomer"
-    install -m 644 "$work/project.bundle" "$system/opt"
+    install -m 644 "$work"/{project.bundle,commands} "$system/opt"
 }
 
 run_readme_commands() {
@@ -77,8 +97,7 @@ run_readme_commands() {
     inside newcomer env HOME=/home/newcomer USER=newcomer PATH=/usr/bin bash -ec '
         git -c advice.detachedHead=false clone --quiet /opt/project.bundle "$HOME/my projects/swift-redis-locks"
         cd "$HOME/my projects/swift-redis-locks"
-        ./scripts/demo locks
-        ./scripts/test'
+        source /opt/commands'
 }
 
 in_namespaces() {
@@ -120,8 +139,9 @@ as_caller() {
     work=$(mktemp -d /var/tmp/redis-locks-system.XXXXXX)
     trap 'uninterrupted rm -rf "$work"' EXIT
     save_settings
-    : >>"$1"
-    exec "${sudo[@]}" "$self" as_root "$work" "$1"
+    readme_commands "$1" >"$work/commands"
+    : >>"$2"
+    exec "${sudo[@]}" "$self" as_root "$work" "$2"
 }
 
 self=$ROOT/scripts/test.d/fresh-system.sh
@@ -133,5 +153,6 @@ case ${1-} in
         versions=$3
         "$1"
         ;;
-    *) as_caller "${1:-/dev/null}" ;;
+    scripts | swiftpm) as_caller "$1" "${2:-/dev/null}" ;;
+    *) die 'Give scripts or swiftpm as the first argument.' ;;
 esac

@@ -79,5 +79,9 @@ part_harness() {
 }
 
 part_fresh_system() {
-    $timed_phase docs - "the README's commands on a fresh system" fresh_system
+    $timed_phase docs - "the README's commands on a fresh system" fresh_system scripts
+}
+
+part_fresh_swiftpm() {
+    $timed_phase docs - 'swift build and swift test on a fresh system' fresh_system swiftpm
 }

@@ -230,14 +230,16 @@ let tools: [Target] = [
 ]
 
 // REDIS_LOCKS_TESTS replaces the first tier with `all` test targets, or with those that it lists between commas.
-let selection: [String] = Context.environment["REDIS_LOCKS_TESTS"]?.split(separator: ",").map(String.init) ?? []
+let selection: [String] = (Context.environment["REDIS_LOCKS_TESTS"] ?? "").split { $0 == "," || $0 == " " }
+    .map(String.init)
 if selection.isEmpty {
     package.targets += firstTier
 } else {
-    let selected = (firstTier + longerSuites).filter { selection == ["all"] || selection.contains($0.name) }
-    package.targets += tools + selected
-    // If no name is ours, the names are meant for Examples, which depends on this package.
-    if !selected.isEmpty, let unknown = Set(selection).subtracting(selected.map(\.name) + ["all"]).first {
-        fatalError("REDIS_LOCKS_TESTS names '\(unknown)', which is no test target of this package.")
-    }
+    package.targets += tools
+    package.targets += (firstTier + longerSuites).filter { selection.contains("all") || selection.contains($0.name) }
+}
+for name in selection where name != "all" && !package.targets.contains(where: { $0.name == name }) {
+    // Examples depends on this package, and checks the names of its own targets.
+    guard !["Redislock", "ReservationService", "Starter"].contains(where: name.hasPrefix) else { continue }
+    fatalError("REDIS_LOCKS_TESTS names '\(name)', which is no target of this package.")
 }

@@ -109,6 +109,10 @@ let package = Package(
             name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
             path: "Tests/SuiteSupport"),
         .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
+        .target(
+            name: "MetricsSupport",
+            dependencies: ["ReservationServiceKit", .product(name: "Metrics", package: "swift-metrics")],
+            path: "Tests/MetricsSupport"),
     ],
     swiftLanguageModes: [.v6]
 )
@@ -125,7 +129,7 @@ let programSupport: [Target.Dependency] = [
 ]
 let serviceSupport: [Target.Dependency] =
     programSupport + [
-        "ReservationServiceKit", "reservation-service",
+        "MetricsSupport", "ReservationServiceKit", "reservation-service",
         .product(name: "CoreMetrics", package: "swift-metrics"),
         .product(name: "Hummingbird", package: "hummingbird"),
         .product(name: "Logging", package: "swift-log"),
@@ -178,13 +182,14 @@ let tools: [Target] = [
 ]
 
 // REDIS_LOCKS_TESTS replaces the first tier with `all` test targets, or with those that it lists between commas.
-let selection: [String] = Context.environment["REDIS_LOCKS_TESTS"]?.split(separator: ",").map(String.init) ?? []
+let selection: [String] = (Context.environment["REDIS_LOCKS_TESTS"] ?? "").split { $0 == "," || $0 == " " }
+    .map(String.init)
 if selection.isEmpty {
     package.targets += firstTier
 } else {
-    let selected = (firstTier + longerSuites).filter { selection == ["all"] || selection.contains($0.name) }
-    package.targets += tools + selected
-    if let unknown = Set(selection).subtracting(selected.map(\.name) + ["all"]).first {
-        fatalError("REDIS_LOCKS_TESTS names '\(unknown)', which is no test target of this package.")
-    }
+    package.targets += tools
+    package.targets += (firstTier + longerSuites).filter { selection.contains("all") || selection.contains($0.name) }
+}
+for name in selection where name != "all" && !package.targets.contains(where: { $0.name == name }) {
+    fatalError("REDIS_LOCKS_TESTS names '\(name)', which is no target of this package.")
 }

@@ -4,11 +4,10 @@
 
 # build_tests PACKAGE TARGETS: builds these test targets, and only what they depend on.
 build_tests() {
-    if [[ $1 == . ]]; then
-        REDIS_LOCKS_TESTS=$2 build "${debug_root[@]}" --product swift-redis-locksPackageTests
-    else
-        REDIS_LOCKS_TESTS=$2 build "${debug_examples[@]}" --product redislock-examplesPackageTests
-    fi
+    case $1 in
+        .) REDIS_LOCKS_TESTS=$2 build "${debug_root[@]}" --product swift-redis-locksPackageTests ;;
+        Examples) REDIS_LOCKS_TESTS=$2 build "${debug_examples[@]}" --product redislock-examplesPackageTests ;;
+    esac
 }
 
 build_root_first_tier() { build_tests . "$(first_tier_of "$library_tests")"; }

@@ -43,7 +43,6 @@ real_time_tests() {
     run_tests "$1" --filter "$2.*$real_time"
 }
 
-# bare_tests PACKAGE
 bare_tests() {
     settle_disk
     limited --signal=INT 1800 env "TMPDIR=$for_tests" swift test --package-path "$1"

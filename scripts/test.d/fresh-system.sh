@@ -6,23 +6,16 @@
 source "$(dirname -- "${BASH_SOURCE[0]}")/../lib.sh"
 PATH+=:/usr/sbin:/sbin
 
-# block FILE WORDS: prints the code block of that file which has these words.
-block() {
-    awk -v words="$2" '/^```/ { if (is_inside && index(text, words)) printf "%s", text; is_inside = !is_inside; text = ""; next }
-        { text = text $0 "\n" }' "$ROOT/$1" | grep . || die "$1 has no code block with '$2'."
-}
-
 # readme_commands scripts|swiftpm
 readme_commands() {
     if [[ $1 == scripts ]]; then
-        block README.md ./scripts/test
-    else
-        # Answer apt's questions, and keep its servers away from the ports of this machine.
-        echo "echo 'APT::Get::Assume-Yes true;' | sudo tee /etc/apt/apt.conf.d/99yes"
-        echo "printf '#!/bin/sh\\nexit 101\\n' | sudo install /dev/stdin /usr/sbin/policy-rc.d"
-        block CONTRIBUTING.md LIBRARY_PATH
-        block README.md 'swift test'
+        grep '^\./scripts/' "$ROOT/README.md"
+        return
     fi
+    # Keep the servers that apt installs away from the ports of this machine.
+    printf '%s\n' "printf '#!/bin/sh\nexit 101\n' | sudo install /dev/stdin /usr/sbin/policy-rc.d"
+    sed -n '/^mkdir -p .build-libraries/,/^export/p' "$ROOT/CONTRIBUTING.md"
+    sed -n '/^sudo apt-get install /,/^swift test$/p' "$ROOT/README.md" | sed 's/apt-get/& --yes/' | grep .
 }
 
 # Saves what the new system takes over from this user and this machine.

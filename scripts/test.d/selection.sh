@@ -60,7 +60,7 @@ check_tiers() {
                 function comparable(id) { gsub("/", ".", id); return id }' - "$logs/listed" |
             grep -E -- "$2" | grep -vE -- "$only_in_full"
         # The list lacks the tests in a folder that the manifest does not declare.
-        for file in $(test_files "$1"); do
+        for file in $(project_files "${1/#./Tests}/*.swift" | tr '\n' '\0' | xargs -0 grep -lE '^ *@Test'); do
             target=$(sed -E 's|^(.*/[A-Za-z]+Tests)/.*|\1|' <<<"$file")
             grep -q "^${target##*/}\." "$logs/listed" || echo "$file"
             # Only the address sanitizer's build has the trait TLS.
@@ -74,11 +74,4 @@ check_tiers() {
     [[ -n $missed ]] || return 0
     printf '%s\n' "$missed" 'These tests are in no tier, or their phase has crashed. See scripts/test.d/tiers.sh.'
     return 1
-}
-
-# test_files PACKAGE: the files of the root package or of Examples that declare a test.
-test_files() {
-    local patterns=('Tests/*.swift')
-    [[ $1 == . ]] || patterns=("$1/*.swift")
-    project_files "${patterns[@]}" | tr '\n' '\0' | xargs -0 grep -lE '^ *@Test'
 }

@@ -1,4 +1,5 @@
 import Foundation
+import MetricsSupport
 import RedislockKit
 import ReservationServiceKit
 import Reservations
@@ -236,12 +237,12 @@ struct OperatingTests {
         arguments: StoreKind.allCases)
     func staleFence(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
-            let before = TestService.registry.total("reservations_stale_fences_total")
+            let before = sharedRegistry.total("reservations_stale_fences_total")
             let report = try await StaleFenceDrill(service.shop, item: "poster", program: Program.path).run()
             #expect(report.refused >= 1)
             #expect(report.staleToken < report.winningToken)
             #expect(report.winningToken < report.secondToken)
-            #expect(TestService.registry.total("reservations_stale_fences_total") >= before + report.refused)
+            #expect(sharedRegistry.total("reservations_stale_fences_total") >= before + report.refused)
             let view = try await service.admin(.GET, "/v1/admin/overview")
             #expect(view.json["staleFencesRefused"] as? Int ?? 0 >= 1)
             #expect(try await service.send(.GET, "/v1/items/poster").json["held"] as? Int == 0)

@@ -1,6 +1,6 @@
 import Foundation
 import Logging
-import Metrics
+import MetricsSupport
 import NIOHTTP1
 import RedislockKit
 import ReservationServiceKit
@@ -29,13 +29,6 @@ struct TestService: Sendable {
     let running: Server.Running
     let http: WebClient
     var shop: Shop { running.shop }
-
-    /// Metrics are global to the process, so all services of a test run share them.
-    static let registry: PrometheusRegistry = {
-        let registry = PrometheusRegistry()
-        MetricsSystem.bootstrap(registry)
-        return registry
-    }()
 
     /// Runs `body` against a service on a free port, with its own servers and store.
     static func with(
@@ -67,7 +60,7 @@ struct TestService: Sendable {
         settings.limits.requestTime = .seconds(120)
         settings.limits.maximumWait = .seconds(120)
         adjust(&settings)
-        let server = Server(settings: settings, registry: registry, logger: logger)
+        let server = Server(settings: settings, registry: sharedRegistry, logger: logger)
         let http = WebClient()
         defer { http.close() }
         try await server.run(while: { try await body(TestService(running: $0, http: http)) })

@@ -70,8 +70,14 @@
             libraryFolder.withLock { $0 = folder }
             atexit { ClockShim.libraryFolder.withLock { $0.map(removeRecursively) } }
             let source = #filePath.split(separator: "/").dropLast().joined(separator: "/")
-            let status = try run(["cc", "-O1", "-shared", "-fPIC", "-o", library, "/\(source)/ClockShim/clock-shim.c"])
-            guard status == 0 else { throw TestSupportError("cc could not compile the clock shim: status \(status).") }
+            // The toolchains from swift.org come with clang, and Debian's Swift needs gcc.
+            let clang = try? InstalledProgram.folder(of: "clang", fromPackage: "clang") + "/clang"
+            let compiler = try clang ?? InstalledProgram.folder(of: "gcc", fromPackage: "gcc") + "/gcc"
+            let file = "/\(source)/ClockShim/clock-shim.c"
+            let status = try run([compiler, "-O1", "-shared", "-fPIC", "-o", library, file])
+            guard status == 0 else {
+                throw TestSupportError("\(compiler) could not compile \(file): status \(status).")
+            }
             return library
         }
 

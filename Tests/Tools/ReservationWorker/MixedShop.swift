@@ -13,12 +13,13 @@ struct MixedShop {
     private let answers = Pipe()
     private let shirt = [Line(.counted("shirt"))]
 
-    /// The codes with which the release refuses a request that an item's terms forbid.
+    /// The codes with which the release refuses a request that an item's terms or a verdict forbid.
     private struct Refusals {
         var limit = "buyer-limit"
         var closed = "item-closed"
         var beforeWindow = "item-not-open"
         var afterWindow = "item-closed"
+        var refusedPayment = "hold-expired"
 
         /// 0.1.0 knows no terms.
         static func unaware(_ code: String) -> Refusals {
@@ -31,7 +32,7 @@ struct MixedShop {
         }
     }
 
-    static func run(till: String, knowsTerms: Bool, knowsWindows: Bool) async throws {
+    static func run(till: String, knowsTerms: Bool, knowsWindows: Bool, knowsVerdicts: Bool) async throws {
         func refusals(withoutTerms: String, withoutWindows: String) -> Refusals {
             guard knowsTerms else { return .unaware(withoutTerms) }
             return knowsWindows ? Refusals() : .unawareOfWindows(withoutWindows)
@@ -39,8 +40,9 @@ struct MixedShop {
         try await withTemporaryDirectory { folder in
             let path = "\(folder)/shop.sqlite"
             // In SQLite only a trigger can refuse, and an older process reports that as a failure.
-            try await MixedShop(SQLiteReservationStore.open(path))
-                .run(till, at: path, refusals(withoutTerms: "failed", withoutWindows: "failed"))
+            var codes = refusals(withoutTerms: "failed", withoutWindows: "failed")
+            if !knowsVerdicts { codes.refusedPayment = "failed" }
+            try await MixedShop(SQLiteReservationStore.open(path)).run(till, at: path, codes)
         }
         try await PostgreSQLTestCluster.with { cluster in
             try await MixedShop(PostgreSQLReservationStore(url: cluster.url))
@@ -104,7 +106,7 @@ struct MixedShop {
         _ = try await service.orders.giveBack(shirt, of: service.confirm(cart.id, for: "cid").id, for: "cid", key: "k")
         try expect("buy cid atomic", "confirmed")
         try await sellSeveralItems()
-        try await refusePayment()
+        try await refusePayment(as: refusals.refusedPayment)
         try expect("audit", "[]")
         try check(try await store.audit(grace: .zero).isClean, "The audit has findings.")
         await store.close()
@@ -147,14 +149,14 @@ struct MixedShop {
         try check(batches.contains { Set($0.map(\.lines)).count > 1 }, "No batch had several items.")
     }
 
-    private func refusePayment() async throws {
+    private func refusePayment(as code: String) async throws {
         let claim = Claim(
             id: .make(), holder: "dan", cart: Cart(trusted: shirt), ttl: .milliseconds(1), totalHold: .seconds(1),
             maximumLiveHolds: nil, request: nil)
         _ = try await store.claim(claim, by: .atomic)
         try await waitUntil("the hold has expired") { try await service.status(claim.id, for: "dan").state == .expired }
         try same(try await service.applyPayment("환불", to: claim.id, for: "dan"), .refused(.expired), "The verdict")
-        try expect("late \(claim.id) 환불", store is SQLiteReservationStore ? "failed" : "hold-expired")
+        try expect("late \(claim.id) 환불", code)
         try expect("late \(claim.id) second", "confirmed")
         let sale = try await service.status(claim.id, for: "dan")
         try same(try await service.applyPayment("second", to: claim.id, for: "dan"), .sold(sale), "The verdict")

@@ -32,7 +32,8 @@ case "line-steps":
 case "mixed-shop" where arguments.count >= 2:
     try await MixedShop.run(
         till: arguments[1], knowsTerms: !arguments.contains("--without-terms"),
-        knowsWindows: !arguments.contains("--without-windows"))
+        knowsWindows: !arguments.contains("--without-windows"),
+        knowsVerdicts: !arguments.contains("--without-verdicts"))
 case "torture":
     exit(try await Torture.run(arguments.dropFirst()) ? 0 : 1)
 default:

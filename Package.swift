@@ -113,7 +113,7 @@ let package = Package(
         .target(
             name: "ReservationsPostgreSQL",
             dependencies: [
-                "CLibPQ", "CRedisLocksFiles", "Hiredis", "Reactor", "RedisLocks", "Reservations",
+                "CLibPQ", "CRedisLocksFiles", "Reactor", "RedisLocks", "Reservations",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),

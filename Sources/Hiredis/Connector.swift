@@ -202,7 +202,7 @@ final class Connector: LinkDelegate {
                 self.url.user = credentials.user ?? self.defaultUser
                 self.url.password = credentials.password
                 self.findAddresses()
-            case .failure(let error): self.fail(error)
+            case .failure(let error): self.fail(RedisError(.connectFailed, error.message).concerningLogin)
             }
         }
     }

@@ -24,9 +24,9 @@ package struct RedisConfiguration: Sendable {
     /// Lets a password cross a network unencrypted. Anyone on the path can read it, and use it.
     package var unsafeAllowPlaintextPasswords = false
     /// Asked for each connection, in place of the URL's password.
-    package var credentials: RedisCredentials.Provider?
+    package var credentials: LoginCredentials.Provider?
     /// The same for connections to Sentinels, which never get ``credentials``.
-    package var sentinelCredentials: RedisCredentials.Provider?
+    package var sentinelCredentials: LoginCredentials.Provider?
     /// Shared by all connections with the same login. Without it, every refused login is permanent.
     package var logins: LoginHistory?
     /// Whether a login counts for ``logins``. One at a Sentinel, or for a query, does not show that the master accepts us.

@@ -1,3 +1,5 @@
+import Reactor
+
 /// Why a command got no reply.
 ///
 /// An error reply is a ``RedisServerError`` instead. Messages are one sentence each and hold no secret.

@@ -1,4 +1,4 @@
-import Hiredis
+import Reactor
 
 extension RedisLocks {
     /// The user name and password with which one connection authenticates.
@@ -17,7 +17,7 @@ extension RedisLocks {
         /// Its argument is the server's address as `host:port`, or the path of its Unix socket.
         public typealias Provider = @Sendable (_ server: String) async throws -> Credentials
 
-        private let value: RedisCredentials
+        private let value: LoginCredentials
 
         /// Creates credentials from a password and an optional user name.
         ///
@@ -26,7 +26,7 @@ extension RedisLocks {
         ///     default user if the URL has none.
         ///   - password: the user's password or access token.
         public init(user: String? = nil, password: String) {
-            value = RedisCredentials(user: user, password: password)
+            value = LoginCredentials(user: user, password: password)
         }
 
         /// The placeholder `***`, which keeps the credentials out of logs.
@@ -34,7 +34,7 @@ extension RedisLocks {
         /// A mirror without children, which keeps the credentials out of the output of `dump`.
         public var customMirror: Mirror { Mirror(self, children: []) }
 
-        package static func forConnections(_ provider: @escaping Provider) -> RedisCredentials.Provider {
+        package static func forConnections(_ provider: @escaping Provider) -> LoginCredentials.Provider {
             { try await provider($0).value }
         }
     }

@@ -1,4 +1,5 @@
 import Hiredis
+import Reactor
 
 /// Remembers how a node's connection has fared, and decides which of its changes are news for the log.
 struct ConnectionHistory {

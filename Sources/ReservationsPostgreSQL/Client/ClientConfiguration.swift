@@ -1,10 +1,10 @@
-import Hiredis
+import Reactor
 
 /// How the client connects, and how long it waits.
 package struct ClientConfiguration: Sendable {
     package var options: ConnectionOptions
     /// Asked for each connection, in place of the password in `options`.
-    var credentials: RedisCredentials.Provider?
+    var credentials: LoginCredentials.Provider?
     /// Gets the reason when a client that has logged in before cannot open a connection.
     var onLoginFailure: @Sendable (String) -> Void = { _ in }
     /// Set as `search_path` on every connection.

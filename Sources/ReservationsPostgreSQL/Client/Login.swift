@@ -1,11 +1,10 @@
-import Hiredis
 import Reactor
 
 /// Gets the credentials for a pool's new connections, and judges their failures. It is used only on the reactor.
 final class Login {
     typealias Keywords = [(String, String)]
 
-    private let provider: RedisCredentials.Provider?
+    private let provider: LoginCredentials.Provider?
     private let location: String
     private let reactor: Reactor
     private let history: LoginHistory

@@ -1,5 +1,3 @@
-import Reactor
-
 /// Remembers whether a client has logged in to a server, or to any server of a Sentinel service or a Cluster.
 ///
 /// After that, a refused login is an outage and no mistake in the settings: tokens expire, certificates are replaced,

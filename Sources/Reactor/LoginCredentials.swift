@@ -1,9 +1,7 @@
-import Reactor
-
 /// The credentials for one connection. If `user` is `nil`, the URL's user applies.
-package struct RedisCredentials: Sendable {
+package struct LoginCredentials: Sendable {
     /// Gets the server's host and port, or its path.
-    package typealias Provider = @Sendable (_ location: String) async throws -> RedisCredentials
+    package typealias Provider = @Sendable (_ location: String) async throws -> LoginCredentials
 
     package let user: String?
     package let password: String
@@ -16,22 +14,25 @@ package struct RedisCredentials: Sendable {
 
 /// One call of a credentials provider, which runs in its own task. Guard: all else happens on the Reactor.
 package final class CredentialsRequest: @unchecked Sendable {
-    private var completion: ((Result<RedisCredentials, RedisError>) -> Void)?
+    package struct Failure: Error {
+        package let message: String
+    }
+
+    private var completion: ((Result<LoginCredentials, Failure>) -> Void)?
     private var task: Task<Void, Never>?
 
     package init(
-        _ provider: @escaping RedisCredentials.Provider, location: String, reactor: Reactor,
-        completion: @escaping (Result<RedisCredentials, RedisError>) -> Void
+        _ provider: @escaping LoginCredentials.Provider, location: String, reactor: Reactor,
+        completion: @escaping (Result<LoginCredentials, Failure>) -> Void
     ) {
         self.completion = completion
         task = Task.detached {
-            let result: Result<RedisCredentials, RedisError>
+            let result: Result<LoginCredentials, Failure>
             do {
                 result = .success(try await provider(location))
             } catch {
                 // Report only the error's type, because its text may contain a secret.
-                let sentence = "The provider of credentials for \(location) has thrown \(type(of: error))."
-                result = .failure(RedisError(.connectFailed, sentence).concerningLogin)
+                result = .failure(Failure(message: "The provider of credentials for \(location) has thrown \(type(of: error))."))
             }
             reactor.execute { self.completion.take()?(result) }
         }

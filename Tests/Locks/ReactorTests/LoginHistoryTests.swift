@@ -1,4 +1,3 @@
-import Hiredis
 import Reactor
 import Testing
 

@@ -124,7 +124,7 @@ public struct Orders: Sendable {
                 }
                 if let refusal = waitingLineRefusal(of: cart, after: old) { throw refusal }
             }
-            return try await resolver.run("exchange", on: old.id, seats: cart.seats) {
+            return try await resolver.run(.exchange, on: old.id, seats: cart.seats) {
                 (id) async throws(StoreError) in
                 try await store.exchange(
                     Replacement(
@@ -234,7 +234,7 @@ public struct Orders: Sendable {
     ) async throws(ReservationError) -> Reservation {
         let store = try caller.store(as: (any OrderStore).self)
         return try await resolver.run(
-            request.operation, on: old.id, seats: cart.seats, onlyRepeating: cart.lines.isEmpty ? request.name : nil
+            isReturn ? .partialReturn : .change, on: old.id, seats: cart.seats, onlyRepeating: cart.lines.isEmpty ? request.name : nil
         ) {
             (id) async throws(StoreError) in
             guard !cart.lines.isEmpty else {

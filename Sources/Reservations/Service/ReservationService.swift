@@ -445,7 +445,7 @@ public final class ReservationService: Service, Sendable {
         if let refusal, key == nil { throw refusal }
         return try await caller.withDeadline("extend") { () async throws(ReservationError) in
             if let refusal, let request = change.request, try await !self.caller.isKnown(request) { throw refusal }
-            return try await self.resolver.run("extend", on: id, hasKey: key != nil) { (id) async throws(StoreError) in
+            return try await self.resolver.run(.extend, on: id, hasKey: key != nil) { (id) async throws(StoreError) in
                 try await self.store.extend(
                     HoldExtension(id: id, holder: holder, ttl: change.ttl, request: change.request))
             }

@@ -1,5 +1,19 @@
 /// Finds, ends, extends and changes reservations: from the store's outcome to the caller's answer. Its callers set the deadline.
 final class Resolver: Sendable {
+    /// The raw values are labels of metrics.
+    enum Operation: String {
+        case confirm, cancel, `return`, extend, change, exchange
+        case partialReturn = "partial-return"
+
+        init(_ kind: Resolution.Kind) {
+            switch kind {
+            case .confirm: self = .confirm
+            case .cancel: self = .cancel
+            case .return: self = .return
+            }
+        }
+    }
+
     private let caller: StoreCaller
     private let alternatives: SeatAlternatives
     /// `nil` for a store that takes no batches.
@@ -43,7 +57,7 @@ final class Resolver: Sendable {
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
         return try await decide(
-            kind.rawValue, on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil,
+            Operation(kind), on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil,
             countsSeats: countsSeats, onlyRepeating: nil
         ) { id, grouping in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
@@ -59,7 +73,7 @@ final class Resolver: Sendable {
     ///   - request: if given, a reservation that another request has ended in the same way is a conflict, not a repetition.
     ///     Otherwise two partial returns of the last units would both be refunded.
     func run(
-        _ operation: String, on id: ReservationID, seats: [Bucket] = [], hasKey: Bool = true,
+        _ operation: Operation, on id: ReservationID, seats: [Bucket] = [], hasKey: Bool = true,
         onlyRepeating request: RequestName? = nil,
         _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
     ) async throws(ReservationError) -> Reservation {
@@ -69,7 +83,7 @@ final class Resolver: Sendable {
     }
 
     private func decide(
-        _ operation: String, on id: ReservationID, seats: [Bucket], hasKey: Bool, payment: String? = nil,
+        _ operation: Operation, on id: ReservationID, seats: [Bucket], hasKey: Bool, payment: String? = nil,
         countsSeats: Bool = false, onlyRepeating request: RequestName?,
         _ attempt: (ReservationID, Grouping) async -> GroupedAttempt<ResolutionBatcher.Answer>
     ) async throws(ReservationError) -> Reservation {
@@ -115,13 +129,13 @@ final class Resolver: Sendable {
         let attempts = retry.attempts
         switch outcome {
         case .done(let reservation):
-            caller.telemetry.resolved(operation, reservation, since: start)
+            caller.telemetry.resolved(operation.rawValue, reservation, since: start)
             return reservation
         // After a lost answer, this request may have extended the hold to its hard deadline itself: that is a success.
         case .extensionLimit(let reservation) where retry.wasInDoubt, .repeated(let reservation):
-            caller.telemetry.replayed(operation, since: start)
+            caller.telemetry.replayed(operation.rawValue, since: start)
             return reservation
-        case .conflict(let reservation): throw .conflict(reservation, operation, attempts: attempts)
+        case .conflict(let reservation): throw .conflict(reservation, operation.rawValue, attempts: attempts)
         case .extensionLimit(let reservation):
             throw ReservationError(
                 .extensionLimit(hardDeadline: reservation.hardDeadline),
@@ -136,7 +150,7 @@ final class Resolver: Sendable {
     }
 
     /// Whether the reservation can have reached its state after that operation, without a key, has succeeded.
-    private static func mayFollow(_ operation: String, _ found: Reservation) -> Bool {
-        operation == "extend" || (operation == "confirm" && found.state == .returned && found.reference == nil)
+    private static func mayFollow(_ operation: Operation, _ found: Reservation) -> Bool {
+        operation == .extend || (operation == .confirm && found.state == .returned && found.reference == nil)
     }
 }

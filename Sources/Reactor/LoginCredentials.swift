@@ -32,7 +32,8 @@ package final class CredentialsRequest: @unchecked Sendable {
                 result = .success(try await provider(location))
             } catch {
                 // Report only the error's type, because its text may contain a secret.
-                result = .failure(Failure(message: "The provider of credentials for \(location) has thrown \(type(of: error))."))
+                result = .failure(
+                    Failure(message: "The provider of credentials for \(location) has thrown \(type(of: error))."))
             }
             reactor.execute { self.completion.take()?(result) }
         }

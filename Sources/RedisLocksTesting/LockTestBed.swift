@@ -210,7 +210,8 @@ public final class LockTestBed: Sendable {
     /// bed.stepClock(of: bed.locks, by: .seconds(-3600))
     /// ```
     ///
-    /// Only scheduled and periodic jobs read that clock. It starts on 1 January 2026 at 00:00 UTC, as those of the servers do.
+    /// Jobs read that clock, and so does a store from `InMemoryReservationStore(clockOf:)` with this client. The clock
+    /// starts on 1 January 2026 at 00:00 UTC, as those of the servers do.
     ///
     /// - Parameters:
     ///   - client: ``locks`` or a result of ``makeClient()``. Any other client stops the program.
@@ -375,6 +376,6 @@ public final class LockTestBed: Sendable {
     }
 
     deinit {
-        time.reactor.stop()
+        time.stop()
     }
 }

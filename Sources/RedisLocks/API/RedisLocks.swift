@@ -33,6 +33,7 @@ public final class RedisLocks: Service, Sendable {
     /// See ``Configuration/maximumHold``: for long-running holders that must release before it ends.
     package var maximumHold: Duration? { client.configuration.maximumHold }
     package var engine: LockEngine { client.engine }
+    package var clock: RuntimeClock { client.clock }
     package var serviceLogger: Logger { client.observer.serviceLogger }
 
     /// Creates a client without connecting to the servers.

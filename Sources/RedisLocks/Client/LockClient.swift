@@ -6,6 +6,7 @@ import Synchronization
 /// its leases share this object, which closes the connections and stops the thread when the last of them is gone.
 final class LockClient: Sendable {
     let engine: LockEngine
+    let clock: RuntimeClock
     let configuration: RedisLocks.Configuration
     let prefix: KeyPrefix
     let quorum: Quorum
@@ -21,6 +22,9 @@ final class LockClient: Sendable {
 
     init(configuration: RedisLocks.Configuration, nodes: Int, logger: Logger, runtime: LockRuntime) throws(LockError) {
         self.configuration = configuration
+        clock = RuntimeClock(
+            timers: runtime.timers, on: runtime.reactor, executor: runtime.cancellationExecutor,
+            wallTime: runtime.wallClock)
         prefix = try KeyPrefix(configuration.keyPrefix)
         quorum = Quorum(of: nodes)
         defaultTimes = try configuration.terms(names: [], ttl: nil, nodes: nodes).times
@@ -44,17 +48,6 @@ final class LockClient: Sendable {
 
     var now: Instant { engine.runtime.timers.now }
     var hasShutDown: Bool { isShutDown.load(ordering: .relaxed) }
-
-    /// Sleeps on the client's clock, which a test may control. It ends early if the task is cancelled or the reactor stops.
-    func sleep(for duration: Duration) async {
-        let (alarm, ring) = AsyncStream<Never>.makeStream()
-        let runtime: LockRuntime = engine.runtime
-        let end: Instant = now + duration
-        let timer: OutlinedMutex<TimerID?> = OutlinedMutex(nil)
-        runtime.reactor.execute { timer.withLock { $0 = runtime.timers.schedule(at: end) { ring.finish() } } }
-        for await _ in alarm {}
-        if Task.isCancelled { runtime.reactor.execute { timer.withLock { $0.map(runtime.timers.cancel) } } }
-    }
 
     func shutdown(waitsForAllHolders: Bool = false) async {
         await engine.close(waitsForAllHolders: waitsForAllHolders)

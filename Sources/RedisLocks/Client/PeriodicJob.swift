@@ -31,7 +31,7 @@ struct PeriodicJob {
     /// Chooses the occurrence whose period contains the current time on the caller's clock.
     init(_ name: String, period: Duration, offset: Duration, in client: LockClient) throws(LockError) {
         try Self.check(period, of: name)
-        let now = client.engine.runtime.wallClock()
+        let now = client.clock.wallTime
         let length = period.milliseconds
         try self.init(name, instant: now - (now - offset.milliseconds % length) % length, period: period, in: client)
     }
@@ -85,7 +85,7 @@ struct PeriodicJob {
     ) async throws -> Result {
         try lease.checkValid()
         var attempt = RunAttempt(
-            occurrence: occurrence.instant, period: period, started: client.engine.runtime.wallClock(),
+            occurrence: occurrence.instant, period: period, started: client.clock.wallTime,
             result: .unfinished, holderName: client.configuration.holderName)
         await record(attempt, under: lease, times)
         try lease.checkValid()
@@ -199,7 +199,7 @@ struct PeriodicJob {
             let pause = BackOff.delay(failures: failures, hint: nil, using: &generator)
             paused += pause
             // On the test bed, a service runs in virtual time, while `runOnce` must go on without the clock advancing.
-            if isScheduled { await client.sleep(for: pause) } else { try? await Task.sleep(for: pause) }
+            try? await (isScheduled ? client.clock : .system).sleep(for: pause)
         }
     }
 

@@ -1,3 +1,5 @@
+import Reactor
+
 /// An exponential back-off with full jitter, so that contenders spread out.
 package struct RetryDelay: Sendable {
     private let shortest: Duration
@@ -15,9 +17,9 @@ package struct RetryDelay: Sendable {
     }
 
     /// Returns `false` when the task was cancelled meanwhile.
-    package func wait(after attempt: Int) async -> Bool {
+    package func wait(after attempt: Int, on clock: RuntimeClock = .system) async -> Bool {
         do {
-            try await BatchClock.sleep(until: BatchClock.now + delay(after: attempt))
+            try await clock.sleep(for: delay(after: attempt))
             return true
         } catch {
             return false

@@ -40,11 +40,11 @@ final class JobRunner {
     private var recorded: Int64?
 
     private var loop: ServiceLoop { service.loop }
-    private var now: Int64 { loop.client.engine.runtime.wallClock() }
+    private var now: Int64 { loop.client.clock.wallTime }
 
     init(_ service: RedisLocks.JobService) {
         self.service = service
-        plan = Plan(service, at: service.loop.client.engine.runtime.wallClock())
+        plan = Plan(service, at: service.loop.client.clock.wallTime)
     }
 
     /// A back-off must neither delay the next occurrence nor outlast the deadline of this one.

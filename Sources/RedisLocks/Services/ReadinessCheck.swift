@@ -29,13 +29,10 @@ private struct ReadinessCheck {
         let probe: String = "\(name)\(tag):\(String(UInt64.random(in: 0 ... .max), radix: 16))"
         // The wait ends before the timeout, because its error explains more.
         let request: LockRequest = try client.request([probe], ttl: nil, wait: .upTo(timeout * 0.8), hasBody: false)
-        let error: LockError? = await withTaskGroup(of: LockError?.self) { group in
-            group.addTask { await takeAndRelease(request) }
-            group.addTask { await timeOut() }
-            defer { group.cancelAll() }
-            return await group.next() ?? nil
-        }
-        if let error { throw error }
+        let error: LockError? = await client.clock.withTimeout(timeout) { await takeAndRelease(request) }
+        guard let error else { return }
+        guard error.code == .cancelled else { throw error }
+        throw Task.isCancelled ? .cancelledWait([name]) : await timeoutError()
     }
 
     private func takeAndRelease(_ request: LockRequest) async -> LockError? {
@@ -47,9 +44,7 @@ private struct ReadinessCheck {
         }
     }
 
-    private func timeOut() async -> LockError {
-        await client.sleep(for: timeout)
-        if Task.isCancelled { return .cancelledWait([name]) }
+    private func timeoutError() async -> LockError {
         let reports: [NodeReport]? = await client.engine.withNodes { nodes, done in
             done(nodes.reports(nodes.quorum.nodes.map { nodes.health.trouble(at: $0) ?? .timedOut }))
         }

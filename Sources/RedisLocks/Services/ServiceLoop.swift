@@ -42,7 +42,7 @@ struct ServiceLoop: Sendable {
 
     /// Ends early at a graceful shutdown or a cancellation.
     func pause(for duration: Duration) async {
-        try? await cancellingAtGracefulShutdown { [client] in await client.sleep(for: duration) }
+        try? await cancellingAtGracefulShutdown { [client] in try await client.clock.sleep(for: duration) }
     }
 
     /// Runs `body` under the lock, and returns `false` if somebody else keeps it or the shutdown begins first.

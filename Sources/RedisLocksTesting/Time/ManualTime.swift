@@ -54,6 +54,14 @@ package final class ManualTime: TimerScheduler {
         timersChanged()
     }
 
+    /// Stops the reactor. Tasks that sleep at this moment are woken, or they would keep its descriptors open for ever.
+    package func stop() {
+        reactor.execute { [self] in
+            while let action = timers.popDue(at: now + .seconds(Int64.max)) { withExtendedLifetime(action) {} }
+        }
+        reactor.stop()
+    }
+
     // MARK: Moving the clock
 
     /// Moves the clock, firing every timer on the way at its own instant, in order.

@@ -1,5 +1,4 @@
 import Reactor
-import RedisLocks
 
 /// Runs concurrent calls in the batches that a ``BatchScheduler`` forms. A call never joins a batch that is under way.
 final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendable>: Sendable {
@@ -12,6 +11,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     private typealias Call = (member: BatchMember<Request>, buckets: [Int], answer: Promise<Answer?>)
     private typealias Scheduler = BatchScheduler<Key, Call>
 
+    private let clock: RuntimeClock
     private let limits: @Sendable (Key) -> BatchLimits
     private let broadcast: Broadcast
     private let isSkipped: @Sendable (Answer) -> Bool
@@ -19,9 +19,11 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     private let scheduler: OutlinedMutex<Scheduler> = OutlinedMutex(Scheduler())
 
     init(
-        limits: @escaping @Sendable (Key) -> BatchLimits, broadcast: @escaping Broadcast = { _ in nil },
+        clock: RuntimeClock, limits: @escaping @Sendable (Key) -> BatchLimits,
+        broadcast: @escaping Broadcast = { _ in nil },
         isSkipped: @escaping @Sendable (Answer) -> Bool = { _ in false }, work: @escaping Work
     ) {
+        self.clock = clock
         self.limits = limits
         self.broadcast = broadcast
         self.isSkipped = isSkipped
@@ -31,7 +33,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     /// How many calls wait for their batch to begin.
     var waitingCount: Int { scheduler.withLock { $0.waitingCount } }
 
-    var takesTurns: Bool { scheduler.withLock { $0.turns.takesTurns(at: BatchClock.now) } }
+    var takesTurns: Bool { scheduler.withLock { $0.turns.takesTurns(at: clock.now) } }
 
     func isActive(_ key: Key) -> Bool { scheduler.withLock { $0.isActive(key) } }
 
@@ -40,7 +42,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
     func submit(_ request: Request, key: Key, buckets: [Bucket] = []) async -> Answer? {
         let call: Call = (BatchMember(request), buckets.map(\.hashValue), Promise())
         let actions = scheduler.withLock {
-            $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: BatchClock.now)
+            $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: clock.now)
         }
         if let batch = actions.start.first { return await run(batch, key: key).first }
         perform(actions, key: key)
@@ -63,7 +65,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
                     answer(call.member.request).map { told.append((call, $0)) } != nil
                 }
             }
-            return scheduler.finish(batch, in: key, skipped: skipped, at: BatchClock.now)
+            return scheduler.finish(batch, in: key, skipped: skipped, at: clock.now)
         }
         perform(actions, key: key)
         for (call, answer) in told { call.answer.fulfill(answer) }
@@ -72,7 +74,7 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
 
     private func perform(_ actions: Scheduler.Actions, key: Key) {
         for batch in actions.start {
-            let task = BatchClock.detach {
+            let task = clock.detach {
                 for (call, answer) in zip(batch.calls, await self.run(batch, key: key)) { call.answer.fulfill(answer) }
             }
             // A batch goes on as long as one of its callers is not cancelled.
@@ -80,9 +82,9 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
             for call in batch.calls { call.member.whenCancelled(countDown: remaining) }
         }
         guard let instant = actions.tickAt else { return }
-        BatchClock.detach { [weak self] in
-            try? await BatchClock.sleep(until: instant)
-            if let self { perform(scheduler.withLock { $0.tick(key, at: BatchClock.now) }, key: key) }
+        clock.detach { [weak self, clock] in
+            try? await clock.sleep(until: instant)
+            if let self { perform(scheduler.withLock { $0.tick(key, at: clock.now) }, key: key) }
         }
     }
 }

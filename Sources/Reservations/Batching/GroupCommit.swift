@@ -27,7 +27,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         bucketsOf = buckets
         let mayTakeTurns = mayTakeTurns ?? { _ in store.canTakeTurns }
         self.mayTakeTurns = mayTakeTurns
-        batcher = Batcher { queue in
+        batcher = Batcher(clock: .of(store)) { queue in
             // An item's queue runs several batches at once, so that other carts can overtake those with a blocked
             // bucket.
             BatchLimits(

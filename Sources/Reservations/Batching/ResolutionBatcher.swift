@@ -17,7 +17,7 @@ final class ResolutionBatcher: Sendable {
     init(store: any BatchingStore, stallTime: Duration) {
         self.store = store
         // With two places, one silent connection delays no other look-up.
-        lookups = Batcher { _ in
+        lookups = Batcher(clock: .of(store)) { _ in
             BatchLimits(places: 2, stallTime: stallTime)
         } work: { _, members, _ in
             await members.read(store.buckets)

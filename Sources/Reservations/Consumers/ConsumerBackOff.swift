@@ -27,6 +27,6 @@ struct ConsumerBackOff {
         keeper.logger.warning("A consumer of the feed has had an error, and tries again", metadata: metadata)
         let pause: Duration = min(.milliseconds(250 << min(failures, 7)), .seconds(30))
         failures += 1
-        try? await cancellingAtGracefulShutdown { try await Task.sleep(for: pause) }
+        try? await cancellingAtGracefulShutdown { [clock = keeper.feed.clock] in try await clock.sleep(for: pause) }
     }
 }

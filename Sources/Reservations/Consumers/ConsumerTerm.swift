@@ -1,5 +1,6 @@
 import Logging
 import Metrics
+import Reactor
 import RedisLocks
 
 #if canImport(FoundationEssentials)
@@ -24,7 +25,7 @@ struct ConsumerTerm {
     private var saved: String?
     private var handled: String = "0"
     private var unsavedEvents: Int = 0
-    private var nextSave: ContinuousClock.Instant = .now
+    private var nextSave: ContinuousClock.Instant
 
     init(_ keeper: BookmarkKeeper, lease: Lease, handler: @escaping @Sendable (ReservationEvent) async throws -> Void) {
         self.keeper = keeper
@@ -32,12 +33,14 @@ struct ConsumerTerm {
         self.handler = handler
         lag = Gauge(label: "reservations_consumer_lag_seconds", dimensions: [("consumer", keeper.name)])
         backOff = ConsumerBackOff(keeper)
+        nextSave = keeper.feed.clock.now
     }
 
+    private var clock: RuntimeClock { keeper.feed.clock }
     /// A process that was frozen sees its lease expire before its task is cancelled.
     private var leads: Bool { !ConsumerBackOff.isStopping && lease.isValid }
     private var position: ConsumerPosition { ConsumerPosition(bookmark: handled, token: lease.fencingToken) }
-    private var isSaveDue: Bool { unsavedEvents >= Self.pageSize || .now >= nextSave }
+    private var isSaveDue: Bool { unsavedEvents >= Self.pageSize || clock.now >= nextSave }
 
     mutating func run() async throws {
         defer { lag.record(0) }
@@ -80,7 +83,7 @@ struct ConsumerTerm {
         }
         for event in page.events {
             guard leads, saved != nil else { return }
-            lag.record(max(Date().timeIntervalSince(event.at), 0))
+            lag.record(max(Double(clock.wallTime) / 1_000 - event.at.timeIntervalSince1970, 0))
             do {
                 try await handler(event)
             } catch {
@@ -100,31 +103,32 @@ struct ConsumerTerm {
         backOff.reset()
     }
 
-    private var wait: Duration { unsavedEvents > 0 ? nextSave - .now : Self.saveInterval }
+    private var wait: Duration { unsavedEvents > 0 ? nextSave - clock.now : Self.saveInterval }
 
     private mutating func save() async throws {
         guard unsavedEvents > 0, let previous = saved, !ConsumerBackOff.isStopping else { return }
-        nextSave = .now
+        nextSave = clock.now
         let isSaved: Bool = try await cancellingAtGracefulShutdown { [keeper, position] in
             try await keeper.save(position, replacing: previous)
         }
         saved = isSaved ? handled : nil
         unsavedEvents = 0
-        nextSave = .now + Self.saveInterval
+        nextSave = clock.now + Self.saveInterval
     }
 
     /// Saves in a task of its own, because this one may be cancelled.
     private func saveAtEnd() async {
         guard unsavedEvents > 0, let saved else { return }
-        let saving: Task<Bool, any Error> = Task { [keeper, position] in
-            try await keeper.save(position, replacing: saved)
+        let save: @Sendable () async -> Bool = { [keeper, position, clock] in
+            await clock.withTimeout(Self.lastSaveTimeout) {
+                (try? await keeper.save(position, replacing: saved)) == true
+            }
         }
-        let timer: Task<Void, any Error> = Task {
-            try await Task.sleep(for: Self.lastSaveTimeout)
-            saving.cancel()
+        // A test may end without advancing its clock, so the limit holds in real time, too.
+        let saving: Task<Bool, Never> = Task(executorPreference: clock.executor) {
+            await RuntimeClock.system.withTimeout(Self.lastSaveTimeout, save)
         }
-        defer { timer.cancel() }
-        if (try? await saving.value) != true {
+        if await !saving.value {
             keeper.logger.warning("A consumer of the feed has not saved its last bookmark, so events may be repeated")
         }
     }

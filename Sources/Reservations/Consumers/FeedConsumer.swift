@@ -69,6 +69,10 @@ extension EventFeed {
         /// - Throws: an error only for a setting that cannot work, such as a schema that is not migrated, or a first
         ///   bookmark that the store does not have.
         public func run() async throws {
+            try await withTaskExecutorPreference(keeper.feed.clock.executor) { try await loadAndLead() }
+        }
+
+        private func loadAndLead() async throws {
             var backOff: ConsumerBackOff = ConsumerBackOff(keeper)
             // The start is stored before the election, so that an outage of Redis does not move it.
             while !ConsumerBackOff.isStopping {

@@ -49,7 +49,7 @@ public struct Inventory: Sendable {
         try service.limits.check(actor: actor)
         try update.check()
         return try await caller.withDeadline("set-stock", isLimited: false) { () async throws(ReservationError) in
-            let start = ContinuousClock.now
+            let start = caller.clock.now
             try await checkNames(of: update)
             let (outcome, retry) = try await write(terms, refusal: \StockLevelOutcome.refusal) {
                 () async throws(StoreError) in
@@ -105,7 +105,7 @@ public struct Inventory: Sendable {
         let stocktake = Stocktake(
             counts: counts, levels: levels, terms: terms, actor: actor, request: request, isDryRun: dryRun)
         return try await caller.withDeadline("count-stock", isLimited: false) { () async throws(ReservationError) in
-            let start = ContinuousClock.now
+            let start = caller.clock.now
             try await checkNames(of: update)
             let wasKnown = try await dryRun ? true : caller.isKnown(request)
             let (outcome, retry) = try await write(terms, refusal: \StocktakeOutcome.refusal) {
@@ -169,7 +169,7 @@ public struct Inventory: Sendable {
     /// - Parameter earlier: the same change under another caller's key. If the store remembers that key, it is repeated instead.
     func restock(_ change: StockChange, orRepeat earlier: StockChange) async throws(ReservationError) -> BucketState {
         try await caller.withDeadline("restock") { () async throws(ReservationError) in
-            let start = ContinuousClock.now
+            let start = caller.clock.now
             let bucket = change.bucket
             let flaw = try await caller.withRetry { () async throws(StoreError) in
                 try await service.names.flaw(of: bucket)

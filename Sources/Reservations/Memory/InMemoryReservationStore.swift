@@ -1,4 +1,5 @@
 import Reactor
+import RedisLocks
 import ServiceLifecycle
 
 #if canImport(FoundationEssentials)
@@ -23,7 +24,7 @@ import ServiceLifecycle
 /// This is the simplest implementation of ``ReservationStore``. Each method runs under one lock, which makes it a
 /// transaction. Nothing is written to disk, so the data is lost when the process exits. Use ``inject(_:times:)`` to
 /// simulate failures; see `docs/testing.md#reservations`.
-public final class InMemoryReservationStore: ReservationStore, Service {
+public final class InMemoryReservationStore: ReservationStore, ClockedStore, Service {
     /// A failure that a test can inject into the store.
     ///
     /// An affected call throws a ``StoreError`` with the code ``StoreError/Code/unavailable``.
@@ -73,6 +74,7 @@ public final class InMemoryReservationStore: ReservationStore, Service {
         }
     }
 
+    package let clock: RuntimeClock
     private let now: @Sendable () -> Date
     private let state = OutlinedMutex(State())
 
@@ -82,6 +84,20 @@ public final class InMemoryReservationStore: ReservationStore, Service {
     ///   transaction. It should not run backwards.
     public init(now: @escaping @Sendable () -> Date = { Date() }) {
         self.now = now
+        clock = .system
+    }
+
+    /// Creates an empty store that runs in the virtual time of a `LockTestBed`, as do its services and their consumers.
+    ///
+    /// Holds then expire, and calls retry or time out, only while your test advances the clock. See
+    /// `docs/testing.md#reservations-in-virtual-time`.
+    ///
+    /// - Parameter locks: A client of the test bed, such as `bed.locks`. Any other client has the real time.
+    public init(clockOf locks: RedisLocks) {
+        // The timers of a real client end with its shutdown.
+        let clock: RuntimeClock = locks.clock.executor == nil ? .system : locks.clock
+        self.clock = clock
+        now = { Date(timeIntervalSince1970: Double(clock.wallTime) / 1_000) }
     }
 
     /// Makes the next calls to the store fail, replacing any fault that was injected earlier.

@@ -10,13 +10,15 @@ final class Telemetry: Sendable {
 
     let logger: Logger
     private let observer: (any ReservationObserver)?
+    private let clock: RuntimeClock
     private let metrics = ReservationMetrics()
     /// Looked up once, so that a call without a tracer pays only for this flag.
     private let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
-    private let nextBlockedWarning: OutlinedMutex<ContinuousClock.Instant> = OutlinedMutex(.now)
-    private let nextFallbackWarning: OutlinedMutex<ContinuousClock.Instant> = OutlinedMutex(.now)
+    private let nextBlockedWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
+    private let nextFallbackWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
 
-    init(logger: Logger, observer: (any ReservationObserver)?) {
+    init(logger: Logger, observer: (any ReservationObserver)?, clock: RuntimeClock) {
+        self.clock = clock
         self.logger = logger
         self.observer = observer
     }
@@ -33,7 +35,7 @@ final class Telemetry: Sendable {
 
     func claimed(_ claim: Claim, _ result: StrategyResult, by strategy: Strategy, since start: ContinuousClock.Instant)
     {
-        observer?.didClaim(claim, result: result, duration: .now - start)
+        observer?.didClaim(claim, result: result, duration: clock.now - start)
         metrics.attempts(by: strategy.name).increment(by: result.attempts)
         if result.staleFences > 0 {
             metrics.staleFences.increment(by: result.staleFences)
@@ -50,10 +52,10 @@ final class Telemetry: Sendable {
         }
     }
 
-    private func isDue(_ warning: borrowing OutlinedMutex<ContinuousClock.Instant>) -> Bool {
+    private func isDue(_ warning: borrowing OutlinedMutex<ContinuousClock.Instant?>) -> Bool {
         warning.withLock { next in
-            guard next <= .now else { return false }
-            next = .now + Self.warningInterval
+            if let next, clock.now < next { return false }
+            next = clock.now + Self.warningInterval
             return true
         }
     }
@@ -132,7 +134,7 @@ final class Telemetry: Sendable {
     }
 
     private func recordTime(_ operation: String, since start: ContinuousClock.Instant) {
-        metrics.time(operation).recordNanoseconds((ContinuousClock.now - start).nanoseconds)
+        metrics.time(operation).recordNanoseconds((clock.now - start).nanoseconds)
     }
 }
 

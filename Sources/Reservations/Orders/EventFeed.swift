@@ -1,3 +1,5 @@
+import Reactor
+
 /// A feed that reports what happens to reservations, in all processes that share the store.
 ///
 /// Get the feed from ``ReservationService/feed``. The store must conform to ``OrderStore``.
@@ -9,6 +11,8 @@ public struct EventFeed: Sendable {
     let service: ReservationService
 
     private static let pollInterval: Duration = .milliseconds(200)
+
+    var clock: RuntimeClock { service.caller.clock }
 
     /// Reads a page of the events that follow a bookmark.
     ///
@@ -71,7 +75,7 @@ public struct EventFeed: Sendable {
     }
 
     private func poll(from start: Bookmark, limit: Int, wait: Duration) async throws(ReservationError) -> EventPage {
-        let deadline = ContinuousClock.now + min(max(wait, .zero), .seconds(86_400))
+        let deadline = clock.now + min(max(wait, .zero), .seconds(86_400))
         var position = start
         while true {
             guard var page = try await read(after: position, limit: min(max(limit, 1), 1_000)) else {
@@ -86,7 +90,8 @@ public struct EventFeed: Sendable {
                 continue
             }
             page.end = page.end ?? start
-            guard .now < deadline, (try? await Task.sleep(until: min(deadline, .now + Self.pollInterval))) != nil else {
+            guard clock.now < deadline else { return page }
+            guard (try? await clock.sleep(until: min(deadline, clock.now + Self.pollInterval))) != nil else {
                 return page
             }
         }
@@ -168,7 +173,7 @@ public struct EventFeed: Sendable {
                     wait = .seconds(60)
                 } catch {
                     guard error.isRetryable, error.code != .closed else { throw error }
-                    try? await Task.sleep(for: error.retryAfter ?? .seconds(1))
+                    try? await feed.clock.sleep(for: error.retryAfter ?? .seconds(1))
                 }
             }
             return nil

@@ -234,7 +234,8 @@ public struct Orders: Sendable {
     ) async throws(ReservationError) -> Reservation {
         let store = try caller.store(as: (any OrderStore).self)
         return try await resolver.run(
-            isReturn ? .partialReturn : .change, on: old.id, seats: cart.seats, onlyRepeating: cart.lines.isEmpty ? request.name : nil
+            isReturn ? .partialReturn : .change, on: old.id, seats: cart.seats,
+            onlyRepeating: cart.lines.isEmpty ? request.name : nil
         ) {
             (id) async throws(StoreError) in
             guard !cart.lines.isEmpty else {

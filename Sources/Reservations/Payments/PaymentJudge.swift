@@ -6,7 +6,7 @@ struct PaymentJudge {
 
     func verdict() async throws(ReservationError) -> PaymentVerdict {
         let store: any PaymentStore = try caller.store(as: (any PaymentStore).self)
-        let start: ContinuousClock.Instant = .now
+        let start: ContinuousClock.Instant = caller.clock.now
         let sale: Reservation
         do {
             sale = try await resolver.resolve(

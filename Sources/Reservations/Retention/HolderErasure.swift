@@ -28,7 +28,7 @@ struct HolderEraser {
         let digits = (0..<24).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
         let pseudonym = String((Self.pseudonymPrefix + digits).prefix(limits.textLength))
         return try await caller.withDeadline("erase", isLimited: false) { () async throws(ReservationError) in
-            let start = ContinuousClock.now
+            let start = caller.clock.now
             var retry = caller.makeRetry()
             let outcome = try await retry.call(refusal: \.refusal) { () async throws(StoreError) in
                 try await store.erase(holder: holder, pseudonym: pseudonym)

@@ -16,7 +16,7 @@ final class BestSeatReserver: Sendable {
     init(caller: StoreCaller, reserver: Reserver) {
         self.caller = caller
         self.reserver = reserver
-        batcher = Batcher { _ in
+        batcher = Batcher(clock: caller.clock) { _ in
             BatchLimits(stallTime: caller.configuration.stallTime)
         } work: { hall, members, _ in
             await hall.choose(for: members)
@@ -27,7 +27,7 @@ final class BestSeatReserver: Sendable {
     func reserve(_ request: BestSeats, as probe: Claim, by strategy: Strategy) async throws(ReservationError)
         -> Reservation
     {
-        let start = ContinuousClock.now
+        let start = caller.clock.now
         let hall = self.hall(of: request.item, in: try caller.store(as: (any SeatingStore).self))
         var attempts = 0
         for round in 1...Self.maximumTries {
@@ -46,7 +46,7 @@ final class BestSeatReserver: Sendable {
                     return try await reserver.answer(
                         outcome, to: probe, by: strategy, attempts: attempts + 1, since: start)
                 }
-                guard await RetryDelay().wait(after: round) else {
+                guard await RetryDelay().wait(after: round, on: caller.clock) else {
                     throw ReservationError(.cancelledBeforeSending, attempts: attempts)
                 }
             case .refused(let error):

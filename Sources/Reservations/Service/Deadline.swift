@@ -1,5 +1,4 @@
 import Reactor
-import RedisLocks
 import Synchronization
 
 /// Enforces the time limit of one call, whatever its strategy and its store are waiting for.
@@ -18,7 +17,7 @@ final class Deadline<Value: Sendable>: Sendable {
         if Task.isCancelled { return try await body() }
         let deadline = Deadline()
         // Unstructured, so that the caller need not wait for a store that ignores cancellation.
-        let work = Task(executorPreference: BatchClock.executor) {
+        let work = Task(executorPreference: timer.clock.executor) {
             do throws(ReservationError) {
                 deadline.answer.fulfill(.success(try await body()))
             } catch {
@@ -59,18 +58,24 @@ final class DeadlineTimer: Sendable {
         var count = 0
     }
 
+    let clock: RuntimeClock
     private let state = OutlinedMutex(State())
+
+    init(clock: RuntimeClock) {
+        self.clock = clock
+    }
 
     @discardableResult
     func schedule(after delay: Duration, _ action: @escaping @Sendable () -> Void) -> Alarm {
         state.withLock { state in
-            let due = ContinuousClock.now + delay
-            var slot = state.latestSlots[delay] ?? .now
+            let now: ContinuousClock.Instant = clock.now
+            let due = now + delay
+            var slot = state.latestSlots[delay] ?? now
             if slot < due {
                 slot = due + delay / 256
                 state.latestSlots[delay] = slot
-                Task.detached { [weak self, slot] in
-                    try? await Task.sleep(until: slot, clock: .continuous)
+                Task.detached(executorPreference: clock.executor) { [weak self, clock, slot] in
+                    guard (try? await clock.sleep(until: slot)) != nil else { return }
                     self?.fire(slot)
                 }
             }

@@ -6,7 +6,7 @@ struct Reaper: Sendable {
     private let batcher: Batcher<[Bucket], Void, Void>
 
     init(store: any ReservationStore, telemetry: Telemetry, stallTime: Duration) {
-        batcher = Batcher { _ in
+        batcher = Batcher(clock: .of(store)) { _ in
             BatchLimits(stallTime: stallTime)
         } work: { buckets, members, _ in
             for _ in 0..<Self.maximumTransactions {

@@ -72,7 +72,7 @@ public final class ReservationService: Service, Sendable {
     ) throws(ReservationError) {
         try configuration.check()
         try configuration.check(store: store)
-        let telemetry = Telemetry(logger: logger, observer: configuration.observer)
+        let telemetry = Telemetry(logger: logger, observer: configuration.observer, clock: .of(store))
         caller = StoreCaller(store: store, configuration: configuration, telemetry: telemetry)
         requests = RequestBuilder(configuration: configuration)
         reserver = Reserver(caller: caller)

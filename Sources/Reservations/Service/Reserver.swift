@@ -27,7 +27,8 @@ final class Reserver: Sendable {
                 maximumBuckets: { $0.strategy.maximumBatchBuckets },
                 mayTakeTurns: { $0.strategy.mayTakeTurns(in: store) },
                 work: { key, members, mode in
-                    let batch = ClaimBatch(members: members, store: store, mode: mode, stallTime: stallTime)
+                    let batch = ClaimBatch(
+                        members: members, store: store, clock: caller.clock, mode: mode, stallTime: stallTime)
                     return await key.strategy.attempt(batch)
                 })
             return (claims, store)
@@ -38,7 +39,7 @@ final class Reserver: Sendable {
 
     /// Holds a claim's cart with a strategy that has no waiting line.
     func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
-        let start = ContinuousClock.now
+        let start = caller.clock.now
         let decision = try await decide(claim, by: strategy)
         return try await answer(decision.outcome, to: claim, by: strategy, attempts: decision.attempts, since: start)
     }
@@ -53,7 +54,7 @@ final class Reserver: Sendable {
             case .failure(let error): throw ReservationError(error, attempts: result.attempts)
             }
         }
-        let start = ContinuousClock.now
+        let start = caller.clock.now
         // A custom strategy does its own retries when the store is busy. A retry after a lost response is safe, because
         // the store recognizes the claim's id.
         var retry = caller.makeRetry(maximumTries: strategy.builtIn?.maximumTries ?? 1)
@@ -87,7 +88,7 @@ final class Reserver: Sendable {
     ///
     /// - Parameter probe: a claim with the request's key, for a bucket that does not exist.
     func replay(_ probe: Claim, orThrow refusal: ReservationError) async throws(ReservationError) -> Reservation {
-        let start = ContinuousClock.now
+        let start = caller.clock.now
         let outcome = try await caller.query("reserve", isTraced: false) {
             [caller] () async throws(StoreError) -> ClaimOutcome? in
             try await caller.store.hasRequest(probe.name) ? caller.store.claim(probe, by: .atomic) : nil
@@ -118,7 +119,7 @@ final class Reserver: Sendable {
 
     /// Tries to answer the claim without its strategy, as sold out or as a repetition. Returns `nil` if it must be sent.
     func earlyResult(of claim: Claim, by strategy: Strategy) async -> StrategyResult? {
-        let start = ContinuousClock.now
+        let start = caller.clock.now
         let result: StrategyResult
         do throws(StoreError) {
             let preview: ClaimPreview = try await soldOut.preview(claim)
@@ -172,7 +173,7 @@ final class Reserver: Sendable {
             return GroupedAttempt(answer: await strategy.implementation.claim(claim, in: caller.store))
         }
         guard let commit, commit.store.maximumBatchSize > 1 else {
-            return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store))
+            return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store, on: caller.clock))
         }
         if grouping == .alone {
             // The claim may have been left out because its holder is locked. Wait for that lock before taking the key
@@ -183,7 +184,8 @@ final class Reserver: Sendable {
                 return GroupedAttempt(answer: StrategyResult(error))
             }
             let stallTime = caller.configuration.stallTime
-            return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store, stallTime: stallTime))
+            return GroupedAttempt(
+                answer: await builtIn.attemptAlone(claim, in: caller.store, on: caller.clock, stallTime: stallTime))
         }
         return await commit.claims.submit(
             claim, as: StrategyKey(strategy: builtIn), grouping: grouping, mixesItems: builtIn.mixesItems)

@@ -87,7 +87,7 @@ final class Resolver: Sendable {
         countsSeats: Bool = false, onlyRepeating request: RequestName?,
         _ attempt: (ReservationID, Grouping) async -> GroupedAttempt<ResolutionBatcher.Answer>
     ) async throws(ReservationError) -> Reservation {
-        let start = ContinuousClock.now
+        let start = caller.clock.now
         var retry = caller.makeRetry()
         func send(_ id: ReservationID) async throws(ReservationError) -> ResolutionOutcome {
             let result = await retry.run(refusal: \.refusal) { await attempt(id, $0) }

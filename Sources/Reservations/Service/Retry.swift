@@ -1,8 +1,10 @@
+import Reactor
 import RedisLocks
 
 /// The retry loop for all calls to the store. It repeats a request as ``RetryPolicy`` decides.
 struct Retry {
     let limits: RetryPolicy.Limits
+    let clock: RuntimeClock
     var reaper: Reaper?
     private(set) var doubtEndsAt: ContinuousClock.Instant?
     /// How often the database was asked. In one try, that may be several times.
@@ -11,7 +13,7 @@ struct Retry {
     /// Whether the effect of any try was unknown.
     var wasInDoubt: Bool { doubtEndsAt != nil }
 
-    private var remainingDoubt: Duration { doubtEndsAt.map { max($0 - .now, .zero) } ?? .zero }
+    private var remainingDoubt: Duration { doubtEndsAt.map { max($0 - clock.now, .zero) } ?? .zero }
 
     /// Calls the store until the answer is final. `body` must be safe to repeat.
     mutating func call<Answer>(
@@ -63,7 +65,7 @@ struct Retry {
     ) async -> Result<Try.Outcome, StoreError> {
         var policy = RetryPolicy(limits, canExpireHolds: reaper != nil, doubtEndsAt: doubtEndsAt)
         while true {
-            let start = ContinuousClock.now
+            let start = clock.now
             let result = await attempt(policy.grouping)
             attempts += result.attempts
             let event: RetryPolicy.Event =
@@ -71,7 +73,7 @@ struct Retry {
                 case .success(let answer): refusal(answer).map { .refused($0, askedAt: start) } ?? .succeeded
                 case .failure(let error): .failed(error, result.batch)
                 }
-            let action = policy.next(after: event, at: .now)
+            let action = policy.next(after: event, at: clock.now)
             doubtEndsAt = policy.doubtEndsAt
             switch action {
             case .finish:
@@ -81,15 +83,15 @@ struct Retry {
             case .regroup:
                 continue
             case .backOff(let step):
-                if await RetryDelay().wait(after: step) { continue }
+                if await RetryDelay().wait(after: step, on: clock) { continue }
                 if wasInDoubt, let error = result.error { return failure(error) }
                 return failure(.cancelledBeforeSending)
             case .expireHolds(let buckets, let step):
-                if let step { _ = await RetryDelay().wait(after: step) }
+                if let step { _ = await RetryDelay().wait(after: step, on: clock) }
                 await reaper?.reap(buckets)
             case .settle(let end):
                 do {
-                    try await Task.sleep(until: end, clock: .continuous)
+                    try await clock.sleep(until: end)
                 } catch {
                     return failure(Self.unsettled)
                 }

@@ -115,7 +115,7 @@ package struct RetryBudget: Sendable {
     package init() {}
 
     /// Call this once for each refusal.
-    package mutating func allowsRetry(after refusal: Refusal, at now: ContinuousClock.Instant = .now) -> Bool {
+    package mutating func allowsRetry(after refusal: Refusal, at now: ContinuousClock.Instant) -> Bool {
         guard !refusal.blockedBuckets.isEmpty else { return false }
         refusals += 1
         guard let end else {

@@ -19,7 +19,7 @@ final class SeatAlternatives: Sendable {
 
     init(store: any ReservationStore, stallTime: Duration) {
         let nearby = (store as? any SeatingStore).map { NearbySeats(store: $0) }
-        batcher = Batcher { _ in
+        batcher = Batcher(clock: .of(store)) { _ in
             BatchLimits(stallTime: stallTime)
         } work: { [largeItems] _, members, _ in
             await members.read { (seats) async throws(StoreError) in

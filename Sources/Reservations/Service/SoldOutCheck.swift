@@ -14,7 +14,7 @@ final class SoldOutCheck: Sendable {
     private let short = OutlinedMutex<Set<Bucket>>([])
 
     init(store: any ReservationStore, stallTime: Duration) {
-        batcher = Batcher { _ in
+        batcher = Batcher(clock: .of(store)) { _ in
             BatchLimits(places: 4, members: 500, stallTime: stallTime)
         } work: { _, members, _ in
             // Only a batching store's `preview` also finds used keys.

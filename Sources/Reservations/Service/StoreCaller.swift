@@ -1,15 +1,20 @@
+import Reactor
+
 /// Runs the calls of the public API against the store, with their deadlines and retries.
 final class StoreCaller: Sendable {
     let store: any ReservationStore
     let configuration: ReservationService.Configuration
     let telemetry: Telemetry
+    let clock: RuntimeClock
     private let reaper: Reaper
-    private let timer = DeadlineTimer()
+    private let timer: DeadlineTimer
 
     init(store: any ReservationStore, configuration: ReservationService.Configuration, telemetry: Telemetry) {
         self.store = store
         self.configuration = configuration
         self.telemetry = telemetry
+        clock = .of(store)
+        timer = DeadlineTimer(clock: clock)
         reaper = Reaper(store: store, telemetry: telemetry, stallTime: configuration.stallTime)
     }
 
@@ -23,7 +28,7 @@ final class StoreCaller: Sendable {
         _ operation: String, by strategy: Strategy? = nil, wait: Duration? = .zero, isLimited: Bool = true,
         isTraced: Bool = true, _ body: @escaping @Sendable () async throws(ReservationError) -> Value
     ) async throws(ReservationError) -> Value {
-        let start = ContinuousClock.now
+        let start = clock.now
         let usual = max(.seconds(20), configuration.settlingPatience, store.settlingTime)
         let limit = configuration.timeout ?? wait.map { max($0, usual) + .seconds(10) }
         func run() async throws(ReservationError) -> Value {
@@ -43,7 +48,7 @@ final class StoreCaller: Sendable {
         let limits = RetryPolicy.Limits(
             maximumTries: maximumTries, maximumRounds: 5, settlingTime: store.settlingTime,
             maximumSettlingWait: configuration.settlingPatience)
-        return Retry(limits: limits, reaper: reaper)
+        return Retry(limits: limits, clock: clock, reaper: reaper)
     }
 
     /// Whether a request with this key has had an effect, or has been in a waiting line.

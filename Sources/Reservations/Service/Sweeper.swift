@@ -1,4 +1,4 @@
-import ServiceLifecycle
+import RedisLocks
 
 /// Ends expired holds, and deletes old idempotency keys.
 struct Sweeper: Sendable {
@@ -7,15 +7,19 @@ struct Sweeper: Sendable {
     let caller: StoreCaller
 
     func run() async {
-        await cancelWhenGracefulShutdown {
-            var rounds = 0
-            while !Task.isCancelled {
-                // The caller logs failures, and the next round tries again.
-                _ = try? await sweep(isTraced: false)
-                if rounds % 60 == 0 { try? await forgetRequests() }
-                rounds += 1
-                try? await Task.sleep(for: caller.configuration.sweepInterval)
-            }
+        await withTaskExecutorPreference(caller.clock.executor) {
+            try? await cancellingAtGracefulShutdown(sweepRepeatedly)
+        }
+    }
+
+    private func sweepRepeatedly() async {
+        var rounds = 0
+        while !Task.isCancelled {
+            // The caller logs failures, and the next round tries again.
+            _ = try? await sweep(isTraced: false)
+            if rounds % 60 == 0 { try? await forgetRequests() }
+            rounds += 1
+            try? await caller.clock.sleep(for: caller.configuration.sweepInterval)
         }
     }
 

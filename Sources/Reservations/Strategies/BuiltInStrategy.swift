@@ -1,3 +1,5 @@
+import Reactor
+
 /// One of the library's own strategies, which send single claims and batches in the same way. ``Retry`` handles their
 /// failures.
 protocol BuiltInStrategy: ReservationStrategy, AnyObject {
@@ -31,14 +33,18 @@ extension BuiltInStrategy {
     /// The entry point for custom strategies that wrap this one. The service uses its own retry loop instead, which
     /// also resolves unknown outcomes and ends expired holds.
     func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        var retry = Retry(limits: RetryPolicy.Limits(maximumTries: maximumTries, maximumRounds: 1))
-        return await retry.claim { _ in GroupedAttempt(answer: await attemptAlone(claim, in: store)) }
+        let clock: RuntimeClock = .of(store)
+        var retry = Retry(limits: RetryPolicy.Limits(maximumTries: maximumTries, maximumRounds: 1), clock: clock)
+        return await retry.claim { _ in GroupedAttempt(answer: await attemptAlone(claim, in: store, on: clock)) }
     }
 
-    func attemptAlone(_ claim: Claim, in store: any ReservationStore, stallTime: Duration? = nil) async
+    func attemptAlone(
+        _ claim: Claim, in store: any ReservationStore, on clock: RuntimeClock, stallTime: Duration? = nil
+    ) async
         -> StrategyResult
     {
-        let batch = ClaimBatch(members: [BatchMember(claim)], store: store, stallTime: stallTime, isAlone: true)
+        let batch = ClaimBatch(
+            members: [BatchMember(claim)], store: store, clock: clock, stallTime: stallTime, isAlone: true)
         if let limiter { return await limiter.attempt(batch, by: self) }
         return await attempt(batch)[0]
     }
@@ -49,6 +55,7 @@ struct ClaimBatch: Sendable {
     var members: [BatchMember<Claim>]
     /// A ``BatchingStore``, unless the claim is alone.
     let store: any ReservationStore
+    let clock: RuntimeClock
     var mode: BatchMode = .wait
     /// After how long a write stops holding up other calls; `nil` for never.
     var stallTime: Duration?

@@ -1,5 +1,4 @@
 import Reactor
-import RedisLocks
 
 /// Tells all claims of a strategy that Redis is unreachable. Otherwise each claim would find out only after its whole
 /// wait, and many claims would exceed the client's limit on waiters.
@@ -9,10 +8,10 @@ final class CircuitBreaker: Sendable {
     var isOpen: Bool { probe.withLock { $0 != nil } }
 
     /// Stays open until `recovery` returns, which runs in the background so that no buyer waits for it.
-    func open(until recovery: @escaping @Sendable () async -> Void) {
+    func open(on clock: RuntimeClock, until recovery: @escaping @Sendable () async -> Void) {
         probe.withLock { probe in
             guard probe == nil else { return }
-            probe = BatchClock.detach { [weak self] in
+            probe = clock.detach { [weak self] in
                 await recovery()
                 if !Task.isCancelled { self?.close() }
             }

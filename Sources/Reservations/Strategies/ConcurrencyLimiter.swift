@@ -1,3 +1,5 @@
+import Reactor
+
 /// Limits how many unbatched claims of this process compete for a bucket at once, by scheduling them as batches of one.
 /// All claims for a custom store are unbatched.
 ///
@@ -12,10 +14,27 @@ final class ConcurrencyLimiter: Sendable {
         case soldOut
     }
 
-    private let batcher: Batcher<Int, Request, Answer>
+    private typealias Permits = Batcher<Int, Request, Answer>
+
+    private let width: Int
+    /// A strategy learns its clock only from its claims.
+    private let batchers: OutlinedMutex<[ObjectIdentifier: Permits]> = OutlinedMutex([:])
 
     init(width: Int) {
-        batcher = Batcher { _ in
+        self.width = width
+    }
+
+    private func batcher(on clock: RuntimeClock) -> Permits {
+        batchers.withLock { batchers in
+            if let known = batchers[ObjectIdentifier(clock)] { return known }
+            let batcher: Permits = makeBatcher(on: clock)
+            batchers[ObjectIdentifier(clock)] = batcher
+            return batcher
+        }
+    }
+
+    private func makeBatcher(on clock: RuntimeClock) -> Permits {
+        Batcher(clock: clock) { [width] _ in
             BatchLimits(places: .max, placesPerBucket: width, members: 1)
         } broadcast: { answer in
             guard case .result(let result, let buckets) = answer else { return nil }
@@ -42,7 +61,7 @@ final class ConcurrencyLimiter: Sendable {
     {
         let claim = batch.members[0].request
         let request: Request = (Promise(), Promise(), hasReadStock)
-        async let answer: Answer? = submit(request, buckets: claim.cart.buckets)
+        async let answer: Answer? = submit(request, buckets: claim.cart.buckets, on: batch.clock)
         if await request.permit.value {
             let results = await strategy.attempt(batch)
             request.done.fulfill(.result(results[0], buckets: claim.cart.lines.count))
@@ -59,9 +78,9 @@ final class ConcurrencyLimiter: Sendable {
         }
     }
 
-    private func submit(_ request: Request, buckets: [Bucket]) async -> Answer? {
+    private func submit(_ request: Request, buckets: [Bucket], on clock: RuntimeClock) async -> Answer? {
         defer { request.permit.fulfill(false) }
-        return await batcher.submit(request, key: 0, buckets: buckets)
+        return await batcher(on: clock).submit(request, key: 0, buckets: buckets)
     }
 }
 

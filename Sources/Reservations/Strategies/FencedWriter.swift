@@ -21,13 +21,13 @@ final class FencedWriter: Sendable {
     }
 
     /// Call this before you request a lease. Otherwise a slow process would always hold one popular name or another.
-    func awaitEndOfGap() async {
-        while let gapEnd, !Task.isCancelled { try? await BatchClock.sleep(until: gapEnd) }
+    func awaitEndOfGap(on clock: RuntimeClock) async {
+        while let end = gapEnd(at: clock.now), !Task.isCancelled { try? await clock.sleep(until: end) }
     }
 
     /// `nil` outside a gap.
-    private var gapEnd: ContinuousClock.Instant? {
-        slowWrite.withLock { $0?.gapEnd }.flatMap { BatchClock.now < $0 ? $0 : nil }
+    private func gapEnd(at now: ContinuousClock.Instant) -> ContinuousClock.Instant? {
+        slowWrite.withLock { $0?.gapEnd }.flatMap { now < $0 ? $0 : nil }
     }
 
     /// - Parameter releaseEarly: is called if the write stalls.
@@ -35,17 +35,18 @@ final class FencedWriter: Sendable {
         -> Write
     {
         guard let stallTime = batch.stallTime else { return Write(results: await send(batch, under: lease)) }
-        let start: ContinuousClock.Instant = BatchClock.now
+        let clock: RuntimeClock = batch.clock
+        let start: ContinuousClock.Instant = clock.now
         let isSmall: Bool = batch.mode == .wait && batch.members.count < 4
         // Small batches that have queued behind a slow write would each add another one, so they are merged instead.
-        if isSmall, mixesItems, !batch.isAlone, batch.stallFactor == 1, gapEnd != nil {
+        if isSmall, mixesItems, !batch.isAlone, batch.stallFactor == 1, gapEnd(at: start) != nil {
             return Write(results: batch.fail(with: StoreError.leftOutOfBatch.with(.postponed)))
         }
         // A write that is as slow as usual keeps its lease, or it would be overtaken and cost the others twice.
         let usual: Duration = slowWrite.withLock { $0?.time ?? .zero } * BatchTimes.slowWriteMargin
         let stallsAt: ContinuousClock.Instant = start + max(stallTime * batch.stallFactor, usual)
-        let watchdog: Task<Bool, Never> = BatchClock.detach {
-            guard (try? await BatchClock.sleep(until: stallsAt)) != nil else { return false }
+        let watchdog: Task<Bool, Never> = clock.detach {
+            guard (try? await clock.sleep(until: stallsAt)) != nil else { return false }
             let wasValid: Bool = lease.isValid
             await releaseEarly()
             return wasValid
@@ -54,10 +55,10 @@ final class FencedWriter: Sendable {
         watchdog.cancel()
         // A write that timed out on a locked row does not show that this process is slow.
         let wasAnswered: Bool = write.results.contains { $0.error == nil || $0.error?.detail == .leftOut }
-        let time: Duration = min(BatchClock.now - start, BatchTimes.slowestWrite)
+        let time: Duration = min(clock.now - start, BatchTimes.slowestWrite)
         let wasSlow: Bool = wasAnswered && time.isSlow(for: stallTime)
-        slowWrite.withLock { $0 = wasSlow ? (time, BatchClock.now + time * BatchTimes.gapFraction) : nil }
-        guard stallsAt <= BatchClock.now else { return write }
+        slowWrite.withLock { $0 = wasSlow ? (time, clock.now + time * BatchTimes.gapFraction) : nil }
+        guard stallsAt <= clock.now else { return write }
         write.overtaken = write.results.indices.filter { write.results[$0].refusingFence != nil }
         // Only a lease that was lost is worth an alert, not one that we gave up.
         if await watchdog.value {

@@ -51,7 +51,7 @@ final class LockedStrategy: BuiltInStrategy {
     /// Locks, writes with the token, and releases. Fails with `busy` if another holder has the lock, and with
     /// `unavailable` if Redis is unreachable.
     private func writeUnderLock(_ batch: ClaimBatch) async -> Result<FencedWriter.Write, StoreError> {
-        await writer.awaitEndOfGap()
+        await writer.awaitEndOfGap(on: batch.clock)
         let (turn, wait) = await turnAndWait(for: batch)
         var write: FencedWriter.Write?
         var lockError: (any Error)?
@@ -158,7 +158,9 @@ final class LockedStrategy: BuiltInStrategy {
         case .waitTimedOut: return StoreError(.busy, error.message)
         case .quorumUnreachable, .fencingUnavailable, .closed,
             .misconfigured where error.isLoginOutage && mayFallBack:
-            breaker.open { [batchLocks, names = names(of: batch)] in await batchLocks.awaitNodes(for: names) }
+            breaker.open(on: batch.clock) { [batchLocks, names = names(of: batch)] in
+                await batchLocks.awaitNodes(for: names)
+            }
             return StoreError(.unavailable, error.message)
         case .misconfigured where error.isLoginOutage: return .loginOutage(error.message)
         case .reentrant, .notHeld: return StoreError(.failed, error.message)

@@ -42,7 +42,9 @@ final class OptimisticStrategy: BuiltInStrategy {
             let losers = results.indices.filter { results[$0].isConflict }
             // The first two retries have no delay: the conflicts may only come from confirmations, and other claims of
             // this process are waiting.
-            guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2) else { break }
+            guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2, on: batch.clock) else {
+                break
+            }
             for (index, result) in zip(losers, await compareAndWrite(batch.keeping(losers))) {
                 results[index] = result.following(results[index])
             }

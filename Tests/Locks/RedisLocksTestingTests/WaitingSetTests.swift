@@ -10,12 +10,10 @@ struct WaitingSetTests {
         _ bed: LockTestBed
     ) -> Task<Void, any Error> {
         Task(executorPreference: bed.executor) {
-            try await BatchClock.$source.withValue(client) {
-                while true {
-                    try await client.withLock(name) { _ in
-                        order.record(number)
-                        try await BatchClock.sleep(until: bed.now + hold)  // sleep: virtual time
-                    }
+            while true {
+                try await client.withLock(name) { _ in
+                    order.record(number)
+                    try await client.clock.sleep(for: hold)  // sleep: virtual time
                 }
             }
         }

@@ -124,7 +124,7 @@ struct LockedStrategyTests {
     @Test("Once an outage is known, no buyer waits or logs a warning, and locks return without a buyer's help")
     func outage() async throws {
         try await LockTestBed.with { bed in
-            let store = InMemoryReservationStore()
+            let store = InMemoryReservationStore(clockOf: bed.locks)
             try await store.stockShirts(9)
             let log = InMemoryLogHandler()
             var options = Strategy.LockOptions()
@@ -132,23 +132,21 @@ struct LockedStrategyTests {
             let service = try ReservationService(
                 store: store, configuration: .with(.locked(bed.locks, options: options)),
                 logger: Logger(label: "") { _ in log })
-            let start = ContinuousClock.now
+            let start = bed.now
             var waits: [Duration] = []
             bed.nodes[0].inject(.unreachable)
-            try await BatchClock.$source.withValue(bed.locks) {
-                for buyer in 0..<5 {
-                    let asked = bed.now
-                    _ = try await bed.advanceUntilDone {
-                        try await service.reserve([Line(.counted("shirt"))], for: "\(buyer)")
-                    }
-                    waits.append(bed.now - asked)
-                    if buyer == 3 { bed.nodes[0].heal() }
-                    await bed.advance(by: .seconds(2))
+            for buyer in 0..<5 {
+                let asked = bed.now
+                _ = try await bed.advanceUntilDone {
+                    try await service.reserve([Line(.counted("shirt"))], for: "\(buyer)")
                 }
+                waits.append(bed.now - asked)
+                if buyer == 3 { bed.nodes[0].heal() }
+                await bed.advance(by: .seconds(2))
             }
             #expect(waits.map { $0 > .zero } == [true, false, false, false, false])
             #expect(try await service.ledger().suffix(5).map { $0.fence > 0 } == [false, false, false, false, true])
-            let intervals = Int((.now - start) / .seconds(10))
+            let intervals = Int((bed.now - start) / .seconds(10))
             #expect((1...1 + intervals).contains(log.entries.count { $0.level == .warning }))
         }
     }

@@ -18,7 +18,7 @@ final class Intake: Sendable {
         observer: QueueObserver
     ) {
         let writer = IntakeWriter(partition: partition, store: store, queue: queue, board: board, observer: observer)
-        batcher = Batcher { _ in
+        batcher = Batcher(clock: .system) { _ in
             BatchLimits(members: 250)
         } work: { _, members, _ in
             let entries = members.map { $0.markSent() ? $0.request : nil }
@@ -137,7 +137,7 @@ private struct IntakeWriter: Sendable {
     private func enqueue(_ entries: [Entry]) async throws(StoreError) -> ([IntakeOutcome], wasInDoubt: Bool) {
         let claims = entries.map(\.claim)
         let limits = entries.map(\.limits).min { $0.waiting < $1.waiting } ?? IntakeLimits(waiting: 0, perCaller: 0)
-        var retry = Retry(limits: RetryPolicy.Limits(maximumTries: 3, maximumRounds: 3))
+        var retry = Retry(limits: RetryPolicy.Limits(maximumTries: 3, maximumRounds: 3), clock: .system)
         let outcomes = try await retry.run(refusal: { _ in nil }) { _ in
             await Result<[IntakeOutcome], StoreError> { () async throws(StoreError) in
                 try await store.enqueue(claims, in: partition, limits: limits)

@@ -57,8 +57,8 @@ struct QueueClient: Sendable {
     func reserve(_ claim: Claim, in line: WaitingLine, by strategy: Strategy) async throws(ReservationError)
         -> Reservation
     {
-        let start = ContinuousClock.now
-        let entered = try await enter(claim, line, by: strategy, until: start + line.configuration.maximumWait)
+        let start = caller.clock.now
+        let entered = try await enter(claim, line, by: strategy, until: .now + line.configuration.maximumWait)
         switch entered.submission {
         case .reserved(let reservation): return reservation
         case .queued(let ticket):
@@ -146,7 +146,7 @@ struct QueueClient: Sendable {
     private func enter(
         _ claim: Claim, _ line: WaitingLine, by strategy: Strategy, until limit: ContinuousClock.Instant?
     ) async throws(ReservationError) -> (submission: Submission, news: AsyncStream<TicketNews>?) {
-        let start = ContinuousClock.now
+        let start = caller.clock.now
         guard line.isRunning else {
             guard let outcome = await reserver.storedOutcome(of: claim) else {
                 throw .lineClosed(hasEnded: line.board.isClosed)

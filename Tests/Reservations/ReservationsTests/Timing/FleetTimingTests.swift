@@ -38,13 +38,13 @@ struct FleetTimingTests {
     /// Returns the sorted times of each process's purchases, without those that want the blocked row.
     private func sell(with trouble: Trouble) async throws -> [[Int]] {
         try await SimulatedProcess.withFleet { fleet in
-            let end = BatchClock.now + .seconds(trouble == .none ? 3 : 8)
+            let end = fleet[0].store.clock.now + .seconds(trouble == .none ? 3 : 8)
             return await withTaskGroup(of: (process: Int, times: [Int]).self) { group in
                 for buyer in 0..<48 {
                     group.addTask {
                         var dice = SeededGenerator(seed: UInt64(buyer))
                         var times: [Int] = []
-                        while BatchClock.now < end {
+                        while fleet[0].store.clock.now < end {
                             // Roughly by Zipf's law.
                             var cart = (0...buyer % 4).map { _ in
                                 Int(pow(13, Double.random(in: 0..<1, using: &dice))) - 1
@@ -60,7 +60,7 @@ struct FleetTimingTests {
                         return (buyer % 3, times)
                     }
                 }
-                await elapse(1_000)
+                await fleet[0].store.elapse(1_000)
                 trouble.begin(in: fleet)
                 return await group.reduce(into: [[], [], []]) { $0[$1.process] += $1.times }.map { $0.sorted() }
             }

@@ -5,15 +5,8 @@ import ReservationStoreConformance
 import Reservations
 import Synchronization
 
-/// Lets virtual time pass. Cancellation does not end it, as it does not recall a statement.
-func elapse(_ milliseconds: Int) async {
-    await BatchClock.detach {
-        try? await BatchClock.sleep(until: BatchClock.now + .milliseconds(milliseconds))  // sleep: virtual time
-    }.value
-}
-
 /// One process's connection to the store, which has PostgreSQL's row locks as far as one blocked row needs them.
-final class SimulatedStore: StoreWrapper, BatchingStore {
+final class SimulatedStore: StoreWrapper, BatchingStore, ClockedStore {
     struct Conditions {
         var writeMilliseconds = 20
         var blockedRow: Bucket?
@@ -31,6 +24,14 @@ final class SimulatedStore: StoreWrapper, BatchingStore {
     init(_ store: InMemoryReservationStore) { self.store = store }
 
     var inner: any ReservationStore { store }
+    var clock: RuntimeClock { store.clock }
+
+    /// Lets virtual time pass. Cancellation does not end it, as it does not recall a statement.
+    func elapse(_ milliseconds: Int) async {
+        await clock.detach { [clock] in
+            try? await clock.sleep(for: .milliseconds(milliseconds))  // sleep: virtual time
+        }.value
+    }
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         try await awaitBuckets(claim.cart.buckets)
@@ -68,13 +69,13 @@ final class SimulatedStore: StoreWrapper, BatchingStore {
         writes.add()
         let time = conditions.withLock { conditions in
             if let freeze = conditions.nextFreeze.take() {
-                conditions.frozenUntil = BatchClock.now + .milliseconds(freeze)
+                conditions.frozenUntil = clock.now + .milliseconds(freeze)
             }
             return conditions.writeMilliseconds
         }
         await elapse(time)
         if let end = conditions.withLock({ $0.frozenUntil }) {
-            await elapse(Int((end - BatchClock.now) / .milliseconds(1)))
+            await elapse(Int((end - clock.now) / .milliseconds(1)))
         }
     }
 }
@@ -123,14 +124,14 @@ struct SimulatedProcess {
         async throws -> Value
     {
         try await LockTestBed.with { bed in
-            let store = InMemoryReservationStore()
+            let store = InMemoryReservationStore(clockOf: bed.locks)
             let fleet = try (0..<3).map { _ in try SimulatedProcess(SimulatedStore(store), bed) }
             let levels = (0..<12).map { StockLevel(.counted("\($0)"), capacity: 99_999) }
             try await ReservationService(store: store).inventory.set(levels, actor: "stock")
             let end = ManualTime.End()
             defer { end.reach() }
             bed.time.run(until: end)
-            let value = try await BatchClock.$source.withValue(bed.locks) { try await body(fleet) }
+            let value = try await body(fleet)
             try check(try await store.audit(grace: .seconds(600)).isClean, "The audit has findings.")
             return value
         }
@@ -151,9 +152,9 @@ struct SimulatedProcess {
     /// Returns how many ms the hold took, or `Int.max` if it failed.
     @discardableResult
     func buy(_ items: [Int], after delay: Int = 0) async -> Int {
-        await elapse(delay)
-        let start = BatchClock.now
+        await store.elapse(delay)
+        let start = store.clock.now
         let hold = try? await service.reserve(items.map { Line(.counted("\($0)")) }, for: "\(ReservationID.make())")
-        return hold == nil ? .max : Int((BatchClock.now - start) / .milliseconds(1))
+        return hold == nil ? .max : Int((store.clock.now - start) / .milliseconds(1))
     }
 }

@@ -1,0 +1,13 @@
+import Reactor
+
+/// A store that lets its services run in virtual time.
+package protocol ClockedStore: ReservationStore {
+    var clock: RuntimeClock { get }
+}
+
+extension RuntimeClock {
+    /// The clock of everything that uses this store.
+    package static func of(_ store: any ReservationStore) -> RuntimeClock {
+        (store as? any ClockedStore)?.clock ?? .system
+    }
+}

@@ -70,6 +70,16 @@ struct SettingsTests {
         #expect(!"\(error) \(status)".contains("secret"))
     }
 
+    @Test("A prefix with a comment applies, and gets a warning on stderr")
+    func commentedPrefix() async throws {
+        try await RedisTestServer.with { server in
+            let variables = environment("KEY_PREFIX=shop: # our keys", nodes: server.url)
+            #expect(try await read(variables).configuration.keyPrefix == "shop: # our keys")
+            let job = try await run("run --key a -- true", variables)
+            #expect(job.status == 0 && job.output.isEmpty && job.errors.contains("shop: # our keys"), "\(job)")
+        }
+    }
+
     @Test("Missing or invalid servers are an error without the password", arguments: ["", "redis://:secret@a:port"])
     func badNodes(nodes: String) async throws {
         let error = try await #require(throws: LockError.self) { try await read(environment("", nodes: nodes)) }

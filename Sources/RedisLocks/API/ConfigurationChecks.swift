@@ -98,8 +98,8 @@ extension RedisLocks.Configuration {
         if let maximumHold {
             try require(
                 maximumHold >= ttl && maximumHold <= .seconds(366 * 86_400),
-                "`maximumHold` is \(maximumHold.inSeconds); it must be from the ttl, \(ttl.inSeconds), to a year; `nil` means "
-                    + "no limit.", names)
+                "`maximumHold` is \(maximumHold.inSeconds); it must be from the ttl, \(ttl.inSeconds), to a year. "
+                    + "For a shorter hold, lower the ttl, too.", names)
         }
         let times = LockTimes(
             ttl: ttl, drift: drift, minimumValidity: minimumValidity, nodeTimeout: nodeTimeout,

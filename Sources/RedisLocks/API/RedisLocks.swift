@@ -174,6 +174,7 @@ public final class RedisLocks: Service, Sendable {
             // The client was shut down before or during `connect()`.
             return
         } catch {
+            if error.code != .cancelled { client.startupError.withLock { $0 = error } }
             await client.shutdown(waitsForAllHolders: Task.isCancelled)
             throw error
         }

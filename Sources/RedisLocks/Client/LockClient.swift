@@ -11,6 +11,8 @@ final class LockClient: Sendable {
     let prefix: KeyPrefix
     let quorum: Quorum
     let observer: LockObserver
+    /// The error for which ``RedisLocks/run()`` has shut the client down.
+    let startupError: OutlinedMutex<LockError?> = OutlinedMutex(nil)
     /// The times for a request that specifies no ttl.
     private let defaultTimes: LockTimes
     /// Set only where the servers can pause.
@@ -32,6 +34,13 @@ final class LockClient: Sendable {
         let observer = LockObserver(logger: logger, onLoginFailure: configuration.onLoginFailure)
         self.observer = observer
         engine = LockEngine(runtime: runtime, configuration: configuration) { observer.post($0) }
+        if prefix.seemsToHaveComment {
+            observer.serviceLogger.warning(
+                """
+                The key prefix seems to include a comment, so this process shares no locks with those that have the \
+                prefix alone. Before you change it, read `docs/upgrading.md#adopting-a-key-prefix`
+                """, metadata: ["key_prefix": "\"\(prefix)\""])
+        }
     }
 
     deinit {

@@ -1,4 +1,5 @@
 import Logging
+import Metrics
 import Reactor
 import ServiceLifecycle
 
@@ -17,6 +18,14 @@ struct ServiceLoop: Sendable {
     ///   - step: one term, one attempt to run a job, or one wait.
     ///   - longestPause: limits the back-off after an error.
     func run(_ step: () async throws -> Void, longestPause: () -> Duration = { longestWait }) async throws {
+        try await repeatUntilOver(step, longestPause)
+        // A group reports the first service that ends, and that may be this one.
+        if let error = client.startupError.withLock({ $0 }) { throw error }
+    }
+
+    private func repeatUntilOver(_ step: () async throws -> Void, _ longestPause: () -> Duration) async throws {
+        // An alert sees the first increase only if the counter has existed before.
+        let errors: Counter = LockMetrics.failures(ofService: name)
         var failures: Int = 0
         while !isOver {
             let start: Instant = client.now
@@ -29,6 +38,7 @@ struct ServiceLoop: Sendable {
                     if own.code == .closed || own.code == .leaseLost(.shutdown) && own.bodyError == nil { return }
                     guard own.isTransient || own.isLeaseLost else { throw own }
                 }
+                errors.increment()
                 report(error)
                 failures = client.now - start < Self.longestWait ? failures + 1 : 1
                 await pause(for: min(Self.backOff(after: failures), longestPause()))
@@ -67,7 +77,6 @@ struct ServiceLoop: Sendable {
     }
 
     private func report(_ error: any Error) {
-        LockMetrics.failures(ofService: name).increment()
         var metadata: Logger.Metadata = ["service": "\(name)", "error": "\(error)"]
         metadata["body_error"] = (error as? LockError)?.bodyError.map { "\($0)" }
         logger.warning("A service has had an error, and goes on", metadata: metadata)

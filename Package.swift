@@ -159,7 +159,7 @@ let firstTier: [Target] = [
     tests("RedisLocksTests", in: "Locks", ["Hiredis", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport"]),
     tests(
         "RedisLocksTestingTests", in: "Locks",
-        ["HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport", lifecycle, logging]),
+        ["HistoryChecking", "Reactor", "RedisLocks", "RedisLocksTesting", "TestSupport", lifecycle, logging, metrics]),
     tests(
         "IntegrationCoreTests", in: "Locks",
         ["Hiredis", "RedisLocks", "RedisLocksTesting", "SuiteSupport", "TestSupport", logging]),

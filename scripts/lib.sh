@@ -205,6 +205,11 @@ require_packages() {
                 missing+=(openssl libssl-dev)
                 formulae+=(openssl)
                 ;;
+            tzdata)
+                [[ -f /usr/share/zoneinfo/Europe/Berlin ]] && continue
+                missing+=(tzdata)
+                formulae+=(tzdb)
+                ;;
             sqlite)
                 [[ -f /usr/include/sqlite3.h || $(uname) == Darwin ]] && continue
                 missing+=(libsqlite3-dev)

@@ -16,8 +16,9 @@ pooler='\.ProviderTests/contract\('
 rolling_restarts="^RedislockTests\..*$torture"
 # These tests check the torture itself, with stores that are broken on purpose.
 broken_stores="^$torture.*/(withoutFence|lineWithoutFence|lineDecidesTwice|failing)\("
+all_zones='\.ZoneFileTests/allZones\('
 # shellcheck disable=SC2034 # for check_tiers
-only_in_full="$pooler|$rolling_restarts|$broken_stores"
+only_in_full="$pooler|$rolling_restarts|$broken_stores|$all_zones"
 
 unit_phases() {
     $phase locks root_unit 'locks without servers' patient_tests . --filter "$locks_tests"
@@ -62,7 +63,7 @@ later_phases() {
 
 ci_phases() {
     local script skipped
-    skipped="$first_tier_tests|$torture|$pooler"
+    skipped="$first_tier_tests|$torture|$pooler|$all_zones"
     $phase all - scripts/check scripts/check
     $phase all - scripts/lint scripts/lint
     for script in scripts/tests/*.sh; do $phase cli - "$script" limited 600 "$script"; done

@@ -100,6 +100,12 @@ struct RedisNodeAdmin {
         finish(with: write ?? RedisCommand("GET", key), isAsking: isAsking, decode: ScriptReply.lastAttempt)
     }
 
+    func account(of name: LockName, writing account: JobAccount?, keeping retention: Int64, isAsking: Bool) {
+        let key: String = Keyspace.accountKey(of: name)
+        let write: RedisCommand? = account.map { RedisCommand("SET", key, $0.record, "PX", "\(retention)") }
+        finish(with: write ?? RedisCommand("GET", key), isAsking: isAsking, decode: ScriptReply.account)
+    }
+
     func lastRun(of name: LockName, forgetting occurrence: Int64?, isAsking: Bool) {
         let key = Keyspace.occurrenceKey(of: name)
         guard let occurrence else {

@@ -1,3 +1,4 @@
+import Logging
 import Reactor
 
 /// One caller's attempt to run one occurrence of a job. The job's lock keeps runs apart; the record keeps them from repeating.
@@ -9,6 +10,8 @@ struct PeriodicJob {
     /// `nil` if the caller has named the occurrence.
     private let period: Duration?
     private let isScheduled: Bool
+
+    private var logger: Logger { isScheduled ? client.observer.serviceLogger : client.observer.logger }
 
     /// `instant` is in ms since 1970. By default, it may be ahead of the server's clock by the period, or else by a day.
     init(_ name: String, instant: Int64, period: Duration? = nil, maximumLead: Duration? = nil, in client: LockClient)
@@ -101,7 +104,7 @@ struct PeriodicJob {
         attempt.result = Task.isCancelled ? .failed : .succeeded
         if guarantee == .untilDone, attempt.result == .succeeded {
             await recordSuccess(lease, times)
-        } else if guarantee == .untilDone {
+        } else if guarantee == .untilDone, !isScheduled {
             client.observer.log(.warning, "A run was cancelled, and is still due", ["names": [.string(lease.name)]])
         }
         await record(attempt, under: lease, times)
@@ -115,7 +118,7 @@ struct PeriodicJob {
         _ = await askAll(.lastAttempt(occurrence.name, writing: attempt), times)
     }
 
-    func readSkip(afterWaiting wait: Duration?, _ times: LockTimes) async -> SkippedRun {
+    private func readSkip(afterWaiting wait: Duration?, _ times: LockTimes) async -> SkippedRun {
         // A run records its success before its end, so this order never finds an end without the success.
         let attempts = await askAll(.lastAttempt(occurrence.name, writing: nil), times)?.responses ?? []
         let runs = await askAll(.lastRun(occurrence.name, forgetting: nil), times)?.responses ?? []
@@ -126,7 +129,7 @@ struct PeriodicJob {
     }
 
     /// Whether too many nodes show that no process with the attempt's holder name has the lock.
-    func hasLostLock(_ attempt: RunAttempt, _ times: LockTimes) async -> Bool {
+    private func hasLostLock(_ attempt: RunAttempt, _ times: LockTimes) async -> Bool {
         let holdings: [NodeResponse] =
             await askAll(.readHolder(occurrence.name, mayBeLarge: false), times)?.responses ?? []
         let queues: [NodeResponse] = await askAll(.readQueue(occurrence.name, isTracked: false), times)?.responses ?? []
@@ -140,16 +143,20 @@ struct PeriodicJob {
         return client.quorum.isPrevented(by: denials)
     }
 
-    func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
+    private func reportSkip(afterWaiting wait: Duration?, _ times: LockTimes) async {
         var skip: SkippedRun = await readSkip(afterWaiting: wait, times)
         if wait != nil, skip.seemsToBeRunning, let attempt = skip.lastAttempt, await hasLostLock(attempt, times) {
             // The run may have ended in the meantime.
             skip = await readSkip(afterWaiting: wait, times)
             skip.isAttemptCutOff = skip.lastAttempt == attempt
         }
+        report(skip)
+    }
+
+    func report(_ skip: SkippedRun) {
         guard let warning = skip.warning else { return }
-        client.observer.log(
-            .warning, "A periodic job was skipped", ["names": [.string(skip.name)], "reason": "\(warning)"])
+        logger.warning(
+            "A periodic job was skipped", metadata: ["names": [.string(skip.name)], "reason": "\(warning)"])
         client.configuration.onUnexplainedSkip?(warning)
     }
 
@@ -158,7 +165,9 @@ struct PeriodicJob {
         do {
             _ = try await isDue(recording: true, lease, times)
         } catch {
-            client.observer.log(.warning, "A run was not recorded, and may be repeated", ["error": "\(error)"])
+            logger.warning(
+                "A run was not recorded, and may be repeated",
+                metadata: ["names": [.string(lease.name)], "error": "\(error)"])
         }
     }
 

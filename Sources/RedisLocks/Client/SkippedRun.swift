@@ -16,6 +16,8 @@ struct SkippedRun {
     let lastAttempt: RunAttempt?
     /// Whether the last attempt is unfinished, although its process no longer holds the lock.
     var isAttemptCutOff: Bool = false
+    /// Whether the job's account shows this occurrence under another schedule.
+    var wasRunByOtherSchedule: Bool = false
 
     /// A caller that waits less may have lost the race to one that has not yet recorded its start.
     private static let timeToRecord: Duration = .seconds(1)
@@ -62,7 +64,8 @@ struct SkippedRun {
         }
         let attempt = lastAttempt?.occurrence == occurrence ? lastAttempt : nil
         // An attempt without a period may be a repetition of this very schedule.
-        if let other = attempt?.period, other != period { return "another schedule has the same occurrence" }
+        let hasOtherPeriod: Bool = attempt?.period != nil && attempt?.period != period
+        if hasOtherPeriod || wasRunByOtherSchedule { return "another schedule has the same occurrence" }
         if isDone { return nil }
         if isAttemptCutOff { return "its last run was cut off, and its lock was held for another purpose" }
         if isBehindEarlierRun { return "the earlier run is not over" }

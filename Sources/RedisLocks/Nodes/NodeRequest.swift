@@ -25,6 +25,8 @@ package enum NodeRequest: Sendable, Equatable {
     case lastRun(LockName, forgetting: Int64?)
     /// Reads the last attempt of a periodic job, or replaces it.
     indirect case lastAttempt(LockName, writing: RunAttempt?)
+    /// Reads the account of a scheduled job, or replaces it for that many ms.
+    indirect case account(LockName, writing: JobAccount?, keeping: Int64)
     /// Finds the keys that begin with this text, and could be the names of locks.
     case scan(prefix: String)
     /// Deletes a lock, whoever holds it. Its fencing tokens are kept.

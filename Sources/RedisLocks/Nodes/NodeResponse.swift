@@ -10,6 +10,7 @@ package enum NodeResponse: Sendable, Equatable {
     var ownerHash: Int? { if case .reply(.owner(let owner, _)) = self { owner.hashValue } else { nil } }
     var lastRun: LockStatus.Run? { if case .reply(.lastRun(let run)) = self { run } else { nil } }
     var lastAttempt: RunAttempt? { if case .reply(.lastAttempt(let attempt)) = self { attempt } else { nil } }
+    var account: JobAccount? { if case .reply(.account(let account)) = self { account } else { nil } }
     var scan: KeyScan? { if case .reply(.scanned(let scan)) = self { scan } else { nil } }
 
     /// The answer to `findTokens` that shows best that the nodes are in use; `nil` if none does.
@@ -62,6 +63,8 @@ package enum NodeReply: Sendable, Equatable {
     indirect case lastRun(LockStatus.Run?)
     /// `nil` if none is recorded, and in reply to a write.
     indirect case lastAttempt(RunAttempt?)
+    /// `nil` if none is recorded, and in reply to a write.
+    indirect case account(JobAccount?)
     indirect case scanned(KeyScan)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free

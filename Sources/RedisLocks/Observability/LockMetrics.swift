@@ -44,6 +44,10 @@ final class LockMetrics: Sendable {
         Counter(label: "redis_locks_missed_runs_total", dimensions: [("service", name)])
     }
 
+    static func failing(ofJob name: String) -> Gauge {
+        Gauge(label: "redis_locks_job_failing", dimensions: [("service", name)])
+    }
+
     func replanted(at node: String) -> Counter {
         counter("redis_locks_replanted_total", [("node", node)])
     }

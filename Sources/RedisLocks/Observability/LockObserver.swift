@@ -6,7 +6,7 @@ import Tracing
 /// Logs, metrics and spans. Called in the tasks of callers, or by a task of its own for what the engine reports; never on
 /// the Reactor, for log handlers and metrics are the user's code.
 final class LockObserver: Sendable {
-    private let logger: Logger
+    let logger: Logger
     private let metrics = LockMetrics()
     /// Whether a tracer is installed. It is checked only once, because tracing is set up when a process starts.
     let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)

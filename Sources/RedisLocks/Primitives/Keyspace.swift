@@ -112,6 +112,9 @@ package final class Keyspace: Sendable, Equatable {
     /// The last run of a periodic job that has started.
     package static func attemptKey(of name: LockName) -> String { key("attempt", of: name) }
 
+    /// What has become of a scheduled job's latest occurrence.
+    package static func accountKey(of name: LockName) -> String { key("account", of: name) }
+
     /// The keys that a lock without a prefix may use, as ACL patterns.
     static func patterns(of name: LockName) -> [String] {
         [name.key, fenceKey(of: name), key("*", of: name), key("*", under: .empty), unprefixed.bootKey]

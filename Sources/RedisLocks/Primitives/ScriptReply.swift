@@ -54,6 +54,10 @@ enum ScriptReply {
         if case .bulk(let record) = value { .lastAttempt(RunAttempt(record: record)) } else { .lastAttempt(nil) }
     }
 
+    static func account(_ value: RedisValue) -> NodeReply? {
+        if case .bulk(let record) = value { .account(JobAccount(record: record)) } else { .account(nil) }
+    }
+
     static func queue(_ value: RedisValue) -> NodeReply? {
         guard let fields = value.array, fields.count == 3, let waiting = fields[0].integer,
             let admitted = fields[1].integer, let holders = fields[2].array

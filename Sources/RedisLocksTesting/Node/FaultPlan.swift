@@ -84,7 +84,8 @@ extension NodeRequest {
         case .acquire: .acquire
         case .extend: .extend
         case .release: .release
-        case .inspect, .look, .readQueue, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt, .scan: .inspect
+        case .inspect, .look, .readQueue, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt, .account, .scan:
+            .inspect
         case .breakLock: .breakLock
         case .findTokens, .initialize: .initialize
         case .raise, .propose, .align: .raise
@@ -131,7 +132,7 @@ extension NodeRequest {
         case .acquire(let request): request.names
         case .extend(let names, _, _, _), .release(let names, _, _), .propose(_, let names): names
         case .inspect(let name, _), .look(let name), .breakLock(let name), .raise(let name, _): [name]
-        case .readOwner(let name): [name]
+        case .readOwner(let name), .account(let name, _, _): [name]
         case .readQueue(let name, _), .readHolder(let name, _), .lastRun(let name, _), .lastAttempt(let name, _): [name]
         case .occurrence(let occurrence): [occurrence.name]
         case .align(let names, _, _): names

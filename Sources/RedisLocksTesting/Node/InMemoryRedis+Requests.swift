@@ -48,6 +48,8 @@ extension InMemoryRedis {
             .reply(.lastRun(try lastRun(of: name, forgetting: occurrence, at: now)))
         case .lastAttempt(let name, let attempt):
             .reply(.lastAttempt(try lastAttempt(of: name, writing: attempt, at: now)))
+        case .account(let name, let account, let retention):
+            .reply(.account(try self.account(of: name, writing: account, keeping: retention, at: now)))
         case .scan(let prefix):
             .reply(.scanned(scan(for: prefix, at: now)))
         case .propose(let arguments, let names):

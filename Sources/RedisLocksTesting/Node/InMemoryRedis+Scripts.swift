@@ -100,6 +100,17 @@ extension InMemoryRedis {
         return nil
     }
 
+    package mutating func account(
+        of name: LockName, writing account: JobAccount?, keeping retention: Int64, at now: WallTime
+    )
+        throws(ScriptError) -> JobAccount?
+    {
+        let key: [UInt8] = Array(Keyspace.accountKey(of: name).utf8)
+        guard let account else { return try get(key, at: now).flatMap(JobAccount.init) }
+        set(key, Array(account.record.utf8), expiringIn: retention, at: now)
+        return nil
+    }
+
     /// FORGET RUN. If `occurrence` is `nil`, the record is only read.
     mutating func lastRun(of name: LockName, forgetting occurrence: Int64?, at now: WallTime) throws(ScriptError)
         -> LockStatus.Run?

@@ -38,6 +38,7 @@ struct StoredFormatTests {
         #expect(Keyspace.waitersKey(of: name) == key("waiters"))
         #expect(Keyspace.occurrenceKey(of: name) == key("done"))
         #expect(Keyspace.attemptKey(of: name) == key("attempt"))
+        #expect(Keyspace.accountKey(of: name) == key("account"))
         #expect(Keyspace.fenceKey(of: name) == clusterTokens)
         #expect(try name.lane == LockName(prefix + text).lane)
     }

@@ -6,8 +6,9 @@ import Testing
 struct JobScheduleTests {
     private func instants(_ schedule: RedisLocks.JobSchedule, after start: String, count: Int) throws -> [Date] {
         var time = Int64(try Date(start, strategy: .iso8601).timeIntervalSince1970) * 1000
+        let timetable = try schedule.timetable(ofJob: "job")
         return (0..<count).map { _ in
-            time = schedule.instant(after: time)
+            time = timetable.instant(after: time)
             return Date(timeIntervalSince1970: Double(time / 1000))
         }
     }
@@ -32,6 +33,13 @@ struct JobScheduleTests {
                 let delays = local.map { $0 % 86_400 }.filter { $0 > 0 }
                 let areConsecutive = days.elementsEqual(days[0]..<days[0] + 1096)
                 #expect(areConsecutive && delays.count <= 3 && delays.allSatisfy { $0 <= 7200 }, "\(zone) at \(hour)")
+                // Released versions take their instants from the calendar, and share jobs with this one.
+                var calendar = Calendar(identifier: .gregorian)
+                calendar.timeZone = zone
+                for index in dates.indices.dropFirst() where dates[index] - 86_400 != dates[index - 1] {
+                    let parts = DateComponents(year: 1970, month: 1, day: 1 + days[index], hour: hour, minute: 15)
+                    #expect(calendar.date(from: parts) == dates[index], "\(zone) at \(hour)")
+                }
             }
         }
     }
@@ -42,8 +50,8 @@ struct JobScheduleTests {
             let found = try instants(schedule, after: day + "T00:00:00Z", count: expected.count)
             #expect(found.map { String($0.ISO8601Format().dropFirst(5).prefix(11)) } == expected)
         }
-        let berlin = try #require(TimeZone(identifier: "Europe/Berlin"))
-        let samoa = try #require(TimeZone(identifier: "Pacific/Apia"))
+        let berlin = "Europe/Berlin"
+        let samoa = "Pacific/Apia"
         try expect(.daily(hour: 2, minute: 30, in: berlin), after: "2027-03-28", "03-28T01:30", "03-29T00:30")
         try expect(.daily(hour: 2, minute: 30, in: berlin), after: "2027-10-31", "10-31T00:30", "11-01T01:30")
         try expect(.daily(hour: 3, in: samoa), after: "2011-12-29", "12-29T13:00", "12-30T13:00", "12-31T13:00")
@@ -51,6 +59,8 @@ struct JobScheduleTests {
         try expect(
             .monthly(day: 31, hour: 3, in: .gmt), after: "2028-02-01", "02-29T03:00", "03-31T03:00", "04-30T03:00")
         try expect(.monthly(day: 1, hour: 0, in: samoa), after: "2027-12-02", "12-31T11:00", "01-31T11:00")
+        try expect(.daily(hour: 3, in: berlin), after: "2099-03-28", "03-28T02:00", "03-29T01:00")
+        try expect(.monthly(day: 30, hour: 3, in: "utc"), after: "2100-02-01", "02-28T03:00", "03-30T03:00")
         try expect(.every(.seconds(900)), after: "2027-01-01", "01-01T00:15", "01-01T00:30")
     }
 }

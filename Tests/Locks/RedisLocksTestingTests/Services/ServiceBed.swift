@@ -11,6 +11,27 @@ import Synchronization
 final class ServiceBed: Sendable {
     struct Trouble: Error {}
 
+    final class Lines: Sendable {
+        private let lines = Mutex<[String]>([])
+        var count: Int { lines.withLock(\.count) }
+
+        func append(_ line: String) { lines.withLock { $0.append(line) } }
+    }
+
+    /// Drops what a process logs after its crash.
+    private struct Handler: LogHandler {
+        var kept: InMemoryLogHandler
+        var metadata: Logger.Metadata = [:]
+        var logLevel = Logger.Level.info
+
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { kept[metadataKey: key] }
+            set { kept[metadataKey: key] = newValue }
+        }
+
+        func log(event: LogEvent) { if !ServiceProcess.hasCrashed { kept.log(event: event) } }
+    }
+
     let bed: LockTestBed
     private let log: InMemoryLogHandler
     private let runs = Mutex<[Int]>([])
@@ -28,7 +49,7 @@ final class ServiceBed: Sendable {
         change(&configuration)
         let log = InMemoryLogHandler()
         try await LockTestBed.with(
-            nodes: nodes, configuration: configuration, logger: Logger(label: "test") { _ in log }
+            nodes: nodes, configuration: configuration, logger: Logger(label: "test") { _ in Handler(kept: log) }
         ) {
             try await test($0, ServiceBed($0, log))
         }
@@ -43,6 +64,19 @@ final class ServiceBed: Sendable {
 
     func logged(_ words: String) -> Int { log.entries.count { "\($0.message) \($0.metadata)".contains(words) } }
 
+    var errors: [InMemoryLogHandler.Entry] { log.entries.filter { $0.level == .error } }
+
+    /// The occurrences that the log has given up, in minutes since the test bed's start. Their schedule must be regular.
+    var reported: [Int] {
+        errors.filter { !"\($0.message)".contains("is due until") }.flatMap { entry in
+            let minutes = ["scheduled", "last_scheduled"].compactMap { entry.metadata[$0] }
+                .compactMap { try? Date("\($0)", strategy: .iso8601) }
+                .map { (Int($0.timeIntervalSince1970) - 1_767_225_600) / 60 }
+            guard minutes.count == 2, let count = Int("\(entry.metadata["count"] ?? "")") else { return minutes }
+            return Array(stride(from: minutes[0], through: minutes[1], by: (minutes[1] - minutes[0]) / (count - 1)))
+        }
+    }
+
     /// Takes virtual time, and throws if the task is cancelled.
     func work(for seconds: Int) async throws {
         let (alarm, ring) = AsyncStream<Never>.makeStream()
@@ -53,7 +87,9 @@ final class ServiceBed: Sendable {
         try Task.checkCancellation()
     }
 
-    func group(_ services: any Service...) -> ServiceGroup {
+    func group(_ services: any Service...) -> ServiceGroup { group(services) }
+
+    func group(_ services: [any Service]) -> ServiceGroup {
         ServiceGroup(services: services, logger: Logger(label: "group") { _ in SwiftLogNoOpLogHandler() })
     }
 }

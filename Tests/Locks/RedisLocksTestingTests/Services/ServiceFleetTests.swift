@@ -1,5 +1,4 @@
 import Foundation
-import Reactor
 import RedisLocks
 import RedisLocksTesting
 import ServiceLifecycle
@@ -11,33 +10,6 @@ import Testing
 struct ServiceFleetTests {
     private enum Event: CaseIterable {
         case restart, outage, suspension, crash, clockAhead, clockBehind, deployment, lostResponses
-    }
-
-    /// A connection that a crash cuts, so that the process releases nothing.
-    private final class Link: LockNode {
-        let node: any LockNode
-        let time: ManualTime
-        let isCut: ManualTime.End
-        var onEvent: ((NodeEvent) -> Void)?
-        var label: String { node.label }
-        var isDurable: Bool { false }
-
-        init(_ node: any LockNode, _ time: ManualTime, _ isCut: ManualTime.End) {
-            self.node = node
-            self.time = time
-            self.isCut = isCut
-        }
-
-        func send(
-            _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void
-        ) {
-            guard isCut.isReached else { return node.send(request, deadline: deadline, completion: completion) }
-            _ = time.schedule(at: time.now) { completion(.failure(NodeFailure(.permanent, .refused("crashed"))), nil) }
-        }
-
-        func close(deadline: Instant, completion: @escaping () -> Void) {
-            node.close(deadline: deadline, completion: completion)
-        }
     }
 
     private final class History: Sendable {
@@ -55,16 +27,8 @@ struct ServiceFleetTests {
         }
     }
 
-    private struct Process {
-        let locks: RedisLocks
-        let group: ServiceGroup
-        let task: Task<Void, any Error>
-        let isCut = ManualTime.End()
-
-        init(_ test: ServiceBed, _ history: History, _ guarantee: RunGuarantee) throws {
-            locks = try test.bed.makeClient { [isCut] runtime in
-                runtime.makeNodes = { [make = runtime.makeNodes] in make().map { Link($0, test.bed.time, isCut) } }
-            }
+    private func process(_ test: ServiceBed, _ history: History, _ guarantee: RunGuarantee) throws -> ServiceProcess {
+        try ServiceProcess(test) { locks in
             let leader = try locks.leaderService("leader") { lease in
                 history.begin(lease)
                 try await cancellingAtGracefulShutdown { try await test.work(for: 70) }
@@ -80,8 +44,7 @@ struct ServiceFleetTests {
                 if number % 7 == 0 { throw ServiceBed.Trouble() }
                 history.succeeded.withLock { $0.append(scheduled) }
             }
-            group = test.group(leader, job)
-            task = Task(executorPreference: test.bed.executor) { [group] in try await group.run() }
+            return [leader, job]
         }
     }
 
@@ -95,13 +58,12 @@ struct ServiceFleetTests {
         } test: { bed, test in
             let history = History()
             let start = bed.now
-            var fleet = try (0..<3).map { _ in try Process(test, history, guarantee) }
-            defer { for process in fleet { process.task.cancel() } }
+            var fleet = try (0..<3).map { _ in try process(test, history, guarantee) }
             // Each event comes once before the scheduled time, and once during the run.
             let rounds = [-1, 2].flatMap { offset in Event.allCases.map { ($0, offset) } }
             for (round, (event, offset)) in zip(1..., rounds) {
                 await bed.advance(to: start + .seconds(round * 120 + offset))
-                try await cause(event, in: &fleet, on: bed) { try Process(test, history, guarantee) }
+                try await cause(event, in: &fleet, on: bed) { try process(test, history, guarantee) }
                 await bed.advance(to: start + .seconds(round * 120 + 115))
                 #expect(
                     history.leases.withLock { $0.last { $0.name == "leader" } }?.deadline ?? start > bed.now,
@@ -115,7 +77,9 @@ struct ServiceFleetTests {
         }
     }
 
-    private func cause(_ event: Event, in fleet: inout [Process], on bed: LockTestBed, start: () throws -> Process)
+    private func cause(
+        _ event: Event, in fleet: inout [ServiceProcess], on bed: LockTestBed, start: () throws -> ServiceProcess
+    )
         async throws
     {
         switch event {
@@ -128,10 +92,7 @@ struct ServiceFleetTests {
             for node in bed.nodes { node.heal() }
         case .suspension: await bed.standStill(for: .seconds(35))
         case .crash:
-            for process in fleet {
-                process.isCut.reach()
-                process.task.cancel()
-            }
+            for process in fleet { process.crash() }
             fleet = try fleet.map { _ in try start() }
         case .clockAhead, .clockBehind:
             let step = Duration.seconds(event == .clockAhead ? 7200 : -300)

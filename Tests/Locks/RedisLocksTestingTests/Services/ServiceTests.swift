@@ -16,7 +16,8 @@ struct ServiceTests {
             await bed.advance(by: .seconds(minute * 60))
             async let _ = bed.locks.jobService("job", schedule: .daily(hour: 3, in: .gmt)) { test.note($1) }.run()
             await bed.advance(by: .seconds(1620 * 60 - minute * 60))
-            #expect(test.started == (minute < 240 ? [180, 1620] : [1620]) && test.logged("service") == 0)
+            #expect(test.started == (minute < 240 ? [180, 1620] : [1620]) && test.logged("service") == 1)
+            #expect(test.logged(minute < 180 ? "2026-01-01T03:00:00Z" : "2026-01-02T03:00:00Z") == 1)
         }
     }
 
@@ -25,6 +26,7 @@ struct ServiceTests {
         try await ServiceBed.with(nodes: nodes) { bed, test in
             loseRecord(on: bed)
             async let _ = bed.locks.jobService("job", schedule: hourly) { test.note($1) }.run()
+            await bed.settle()
             async let _ = bed.makeClient().jobService("job", schedule: hourly) { test.note($1) }.run()
             await bed.advance(by: .seconds(120))
             #expect(test.started == [] && test.logged("keep the record") > 0)
@@ -34,10 +36,10 @@ struct ServiceTests {
         }
     }
 
-    /// Lets the job's read pass. Its record then reaches only the first node, and gets no response.
+    /// Lets the job's seven reads and its account pass. Its record then reaches only the first node, and gets no response.
     private func loseRecord(on bed: LockTestBed) {
         for node in bed.nodes {
-            node.inject(.delayReply(.zero), into: [.inspect], times: 1)
+            node.inject(.delayReply(.zero), into: [.inspect], times: 8)
             node.inject(node === bed.nodes[0] ? .applyThenLoseReply : .hang, into: [.inspect])
         }
     }
@@ -123,7 +125,7 @@ struct ServiceTests {
             }
             async let _ = test.group(jobs[0], jobs[1]).run()
             await bed.advance(by: .seconds(149))
-            #expect(test.started == [0] && test.logged("missed its deadline") == 1 && test.logged("T00:01:00Z") == 1)
+            #expect(test.started == [0] && Set(test.reported) == [1])
             await bed.advance(by: .seconds(40))
             #expect(test.started == [0, 2, 3])
         }
@@ -187,6 +189,47 @@ struct ServiceTests {
             await locks.shutdown()
             await bed.advance(by: .seconds(30))
             _ = try await (leader, job)
+        }
+    }
+
+    @Test("A service tells its next time", arguments: ["Europe/Berlin", " Europe/Berlin\r\n", "\"Europe/Berlin\""])
+    func nextRun(zone: String) async throws {
+        try await LockTestBed.with { bed in
+            let nightly = try bed.locks.jobService("a", schedule: .daily(hour: 3, in: zone)) { _, _ in }
+            let first = nightly.nextRun(after: try Date("2027-03-27T00:00:00Z", strategy: .iso8601))
+            #expect(
+                [first, nightly.nextRun(after: first)].map { $0.ISO8601Format() } == [
+                    "2027-03-27T02:00:00Z", "2027-03-28T01:00:00Z",
+                ])
+            for date in [Date.distantPast, .distantFuture] { #expect(nightly.nextRun(after: date) > date) }
+            let odd = try bed.locks.jobService("a", schedule: .every(.milliseconds(1001))) { _, _ in }
+            #expect(Set(sequence(first: first, next: odd.nextRun).prefix(1000)).count == 1000)
+        }
+    }
+
+    @Test(
+        "A zone that cannot be used is an error that says what to write",
+        arguments: [
+            "", "Europe", "Berlin", "Europe/Berln", "+02:00", "../zoneinfo/UTC", "/etc/localtime", "leapseconds",
+            "right/UTC",
+        ])
+    func badZone(name: String) async throws {
+        try await LockTestBed.with { bed in
+            let error = #expect(throws: LockError.self) {
+                try bed.locks.jobService("a", schedule: .daily(hour: 3, in: name)) { _, _ in }
+            }
+            #expect(error?.code == .misconfigured && error?.message.contains(#"such as "Europe/Berlin""#) == true)
+        }
+    }
+
+    @Test("A maximum hold below the ttl is an error whose advice works")
+    func shortHold() async throws {
+        try await LockTestBed.with { bed in
+            let error = #expect(throws: LockError.self) {
+                try bed.locks.jobService("a", schedule: hourly, maximumHold: .seconds(5)) { _, _ in }
+            }
+            #expect(error?.message.hasSuffix("lower the ttl, too.") == true)
+            _ = try bed.locks.jobService("a", schedule: hourly, ttl: .seconds(5), maximumHold: .seconds(5)) { _, _ in }
         }
     }
 

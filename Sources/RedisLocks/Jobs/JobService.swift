@@ -10,15 +10,18 @@ extension RedisLocks {
     /// Creates a service that runs `body` on a schedule, each time in only one process of your fleet.
     ///
     /// ```swift
-    /// let report = try locks.jobService("report", schedule: .daily(hour: 3, in: .gmt)) { lease, _ in
+    /// let report = try locks.jobService("report", schedule: .daily(hour: 3, in: "Europe/Berlin")) { lease, _ in
     ///     try await save(fence: lease.fencingToken)
     /// }
     /// try await report.run()
     /// ```
     ///
     /// Each scheduled time is an *occurrence*. Until its deadline, the service keeps trying through outages, and waits
-    /// for an earlier run that is still going. If the occurrence has not run by then, the service logs an error, and never
-    /// catches it up. Errors of `body` are logged, too, and do not end the service.
+    /// for an earlier run that is still going. It never catches an occurrence up after that. Errors of `body` do not end
+    /// the service.
+    ///
+    /// If an occurrence does not succeed, some process logs an error, at the latest when the next run starts. See
+    /// `docs/primitives.md#when-a-run-is-lost`.
     ///
     /// An occurrence does not start while it is more than 5 s ahead of the server's clock.
     ///
@@ -27,12 +30,12 @@ extension RedisLocks {
     ///   - schedule: the times at which the job runs.
     ///   - guarantee: whether a run that fails is lost, or is repeated until the deadline.
     ///   - startingDeadline: how long after its time an occurrence may still start, from 1 s to 366 days. The deadline is
-    ///     never after the next occurrence.
+    ///     never after the next occurrence, and also ends the repetitions of ``RunGuarantee/untilDone``.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
     ///   - maximumHold: the time after which a run is cancelled. If it is `nil`, ``Configuration/maximumHold`` applies.
     ///   - body: the job, which gets its lease and its scheduled time. A graceful shutdown waits for it.
     /// - Returns: the service, which you run in a `ServiceGroup` or a task.
-    /// - Throws: ``LockError/Code/misconfigured`` if an argument is invalid.
+    /// - Throws: ``LockError/Code/misconfigured`` if an argument is invalid, or the schedule's time zone cannot be read.
     public func jobService(
         _ name: String, schedule: JobSchedule, guarantee: RunGuarantee = .atMostOnce,
         startingDeadline: Duration = .seconds(3600), ttl: Duration? = nil, maximumHold: Duration? = nil,
@@ -40,12 +43,14 @@ extension RedisLocks {
     ) throws(LockError) -> JobService {
         let lock: NamedLock = lock(name, ttl: ttl, maximumHold: maximumHold)
         let times: LockTimes = try lock.request(wait: nil, hasBody: true).terms.times
-        try schedule.check(for: name)
+        let timetable: Timetable = try schedule.timetable(ofJob: name)
         try PeriodicJob.check(startingDeadline, called: "starting deadline", of: name)
+        let keys: JobKeys = JobKeys(
+            client: client, name: try LockName(name, under: client.prefix), times: times,
+            retention: Occurrence.retention(period: timetable.period?.milliseconds ?? 0))
         return JobService(
-            loop: ServiceLoop(client: client, name: name), lock: lock, times: times, schedule: schedule,
-            guarantee: guarantee, startingDeadline: min(startingDeadline, schedule.period ?? startingDeadline),
-            body: body)
+            loop: ServiceLoop(client: client, name: name), lock: lock, keys: keys,
+            terms: JobTerms(timetable: timetable, startingDeadline: startingDeadline, guarantee: guarantee), body: body)
     }
 
     /// A service that runs a job on a schedule.
@@ -53,21 +58,32 @@ extension RedisLocks {
     public struct JobService: Service, CustomStringConvertible {
         let loop: ServiceLoop
         let lock: NamedLock
-        let times: LockTimes
-        let schedule: JobSchedule
-        let guarantee: RunGuarantee
-        let startingDeadline: Duration
+        let keys: JobKeys
+        let terms: JobTerms
         let body: @Sendable (Lease, Date) async throws -> Void
 
         /// The name under which a `ServiceGroup` logs this service.
         public var description: String { "JobService(\(loop.name))" }
 
+        /// Returns the first scheduled time after `date`. The service also logs its next time when it starts.
+        public func nextRun(after date: Date) -> Date {
+            let limit: Double = Double(Timetable.times.upperBound)
+            // A `Date` cannot hold every millisecond exactly, and may be just before the occurrence for which it stands.
+            let time: Double = (date.timeIntervalSince1970 * 1000 + 0.01).rounded(.down)
+            return Date(milliseconds: terms.timetable.instant(after: Int64(max(-limit, min(limit, time)))))
+        }
+
         /// Runs the job on its schedule until a graceful shutdown, the task's cancellation or the client's shutdown.
         ///
         /// - Throws: ``LockError`` only for a setting that cannot work, such as a missing permission.
         public func run() async throws {
-            let runner: JobRunner = JobRunner(self)
-            try await loop.run(runner.step) { runner.longestPause }
+            let bookkeeper: JobBookkeeper = JobBookkeeper(self)
+            try await withThrowingDiscardingTaskGroup { group in
+                group.addTask { await bookkeeper.watch() }
+                defer { group.cancelAll() }
+                let runner: JobRunner = JobRunner(self, bookkeeper)
+                try await loop.run(runner.step) { runner.longestPause }
+            }
         }
     }
 }

@@ -1,0 +1,99 @@
+import Reactor
+
+/// Reads and writes a job's account for its auditor. The runner calls it, and it also watches in a task of its own, so
+/// that a long run hides nothing.
+final class JobBookkeeper: Sendable {
+    private let service: RedisLocks.JobService
+    private let reporter: JobReporter
+    private let auditor: OutlinedMutex<JobAuditor>
+    private let hasLastWriteFailed: OutlinedMutex<Bool> = OutlinedMutex(false)
+
+    private var loop: ServiceLoop { service.loop }
+    private var now: Int64 { loop.client.clock.wallTime }
+
+    init(_ service: RedisLocks.JobService) {
+        let now: Int64 = service.loop.client.clock.wallTime
+        self.service = service
+        reporter = JobReporter(service.loop, service.terms)
+        auditor = OutlinedMutex(JobAuditor(service.terms, at: now))
+        reporter.started(at: now)
+    }
+
+    func watch() async {
+        while !loop.isOver {
+            let pause: Duration = auditor.withLock { $0.timeUntilRead(at: now) }
+            if pause > .zero {
+                await loop.pause(for: min(pause, ServiceLoop.longestWait))
+            } else if await needsLock() {
+                // If somebody else has the lock, or it cannot be had, the next read tries again.
+                _ = try? await loop.hold(service.lock.request(wait: .zero, hasBody: true)) {
+                    try await settle(under: $0)
+                }
+            }
+        }
+    }
+
+    /// Reports what has gone wrong, and notes that in the account.
+    @discardableResult
+    func settle(under lease: Lease) async throws(LockError) -> JobRecords {
+        let (records, review) = try await review(under: lease)
+        await write(review.settlement, under: lease)
+        return records
+    }
+
+    func open(_ occurrence: Int64, under lease: Lease) async throws(LockError) {
+        if let account = try await review(under: lease).records.account, !service.terms.hasSchedule(of: account) {
+            reporter.scheduleChanged(from: account, before: occurrence)
+        }
+        let isFailing: Bool = auditor.withLock { $0.isFailing }
+        await write(service.terms.account(of: occurrence, isFailing ? .recovering : .running), under: lease)
+    }
+
+    /// `error` is `nil` if the run has succeeded.
+    func close(_ occurrence: Int64, error: (any Error)?, under lease: Lease) async {
+        let review: JobAuditor.Review = audit(error: error) {
+            $0.runEnded(occurrence, hasSucceeded: error == nil, at: now)
+        }
+        if review.settlement == nil, Task.isCancelled { reporter.cancelled(occurrence) }
+        await write(review.settlement, under: lease)
+    }
+
+    private func needsLock() async -> Bool {
+        let start: Int64 = now
+        do {
+            return try await review(under: nil).review.needsLock
+        } catch {
+            if !loop.isOver { audit(error: error) { JobAuditor.Review(findings: $0.readFailed(at: start)) } }
+            return false
+        }
+    }
+
+    private func review(under lease: Lease?) async throws(LockError) -> (records: JobRecords, review: JobAuditor.Review)
+    {
+        let start: Int64 = now
+        let records: JobRecords = try await service.keys.read()
+        return (records, audit { $0.review(records, at: start, isLocked: lease?.isValid == true) })
+    }
+
+    /// Reports before anything is written, so that a crash can only repeat a report.
+    @discardableResult
+    private func audit(error: (any Error)? = nil, _ decide: (inout JobAuditor) -> JobAuditor.Review)
+        -> JobAuditor.Review
+    {
+        let (review, isFailing) = auditor.withLock { (decide(&$0), $0.isFailing) }
+        reporter.report(review.findings, isFailing: isFailing, error: error)
+        return review
+    }
+
+    /// Without a valid lease, a write could replace the account of the next holder.
+    private func write(_ account: JobAccount?, under lease: Lease) async {
+        guard var account, lease.isValid else { return }
+        account.token = lease.fencingToken
+        let error: LockError? = await service.keys.write(account)
+        let isNews: Bool = hasLastWriteFailed.withLock { hasFailed in
+            defer { hasFailed = error != nil }
+            return !hasFailed
+        }
+        if let error, isNews { reporter.cannotWrite(error) }
+    }
+}

@@ -1,0 +1,43 @@
+import Reactor
+
+/// Reads a scheduled job's records from all nodes, and writes its account.
+struct JobKeys: Sendable {
+    let client: LockClient
+    let name: LockName
+    let times: LockTimes
+    /// How long the nodes keep the account, in ms.
+    let retention: Int64
+
+    /// A key that the nodes will never let us read counts as missing, because the job must run without it.
+    func read() async throws(LockError) -> JobRecords {
+        // A run writes its account before its start, and its success before its end.
+        let answers: [NodePoll.Answers] = try await ask([
+            .lastAttempt(name, writing: nil), .lastRun(name, forgetting: nil), .account(name, writing: nil, keeping: 0),
+        ])
+        if let outage = answers.compactMap(error).first(where: \.isTransient) { throw outage }
+        return JobRecords(
+            accounts: answers[2].responses.compactMap(\.account), runs: answers[1].responses.compactMap(\.lastRun),
+            attempts: answers[0].responses.compactMap(\.lastAttempt))
+    }
+
+    func write(_ account: JobAccount) async -> LockError? {
+        (try? await ask([.account(name, writing: account, keeping: retention)]))?.first.flatMap(error)
+    }
+
+    private func error(in answers: NodePoll.Answers) -> LockError? {
+        .tooFewAnswers(
+            answers.responses, of: answers.labels, to: "keep the record of", name.string, under: client.prefix)
+    }
+
+    private func ask(_ requests: [NodeRequest]) async throws(LockError) -> [NodePoll.Answers] {
+        let count: Int = client.quorum.size
+        let all: NodePoll.Answers = try await NodePoll(client: client).ask(of: Array(0..<requests.count * count)) {
+            nodes, place, answer in
+            let deadline: Instant = client.now + nodes.timeout(at: place % count, times)
+            nodes.send(requests[place / count], to: place % count, deadline: deadline, completion: answer)
+        }
+        return requests.indices.map {
+            NodePoll.Answers(labels: all.labels, responses: Array(all.responses[$0 * count..<($0 + 1) * count]))
+        }
+    }
+}

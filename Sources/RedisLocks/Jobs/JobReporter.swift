@@ -1,0 +1,89 @@
+import Logging
+import Metrics
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// The log messages and the metrics of a scheduled job.
+struct JobReporter: Sendable {
+    private let logger: Logger
+    private let terms: JobTerms
+    private let missedRuns: Counter
+    private let failing: Gauge
+
+    init(_ loop: ServiceLoop, _ terms: JobTerms) {
+        var logger: Logger = loop.logger
+        logger[metadataKey: "service"] = "\(loop.name)"
+        self.logger = logger
+        self.terms = terms
+        missedRuns = LockMetrics.missedRuns(ofService: loop.name)
+        failing = LockMetrics.failing(ofJob: loop.name)
+    }
+
+    func started(at now: Int64) {
+        logger.info(
+            "A scheduled job is waiting for its runs",
+            metadata: ["schedule": "\(terms.timetable)", "next_run": Self.text(terms.timetable.instant(after: now))])
+    }
+
+    func report(_ findings: [JobAuditor.Finding], isFailing: Bool, error: (any Error)? = nil) {
+        failing.record(isFailing ? 1 : 0)
+        for finding in findings {
+            missedRuns.increment(by: finding.count)
+            var metadata: Logger.Metadata = Self.metadata(finding.occurrences.lowerBound, error)
+            if finding.count > 1 {
+                metadata["last_scheduled"] = Self.text(finding.occurrences.upperBound)
+                metadata["count"] = "\(finding.count)"
+            }
+            logger.error(message(for: finding.kind), metadata: metadata)
+        }
+    }
+
+    func cancelled(_ occurrence: Int64) {
+        logger.error(
+            "A scheduled job was cancelled, and is due until its deadline", metadata: Self.metadata(occurrence))
+    }
+
+    func scheduleChanged(from account: JobAccount, before occurrence: Int64) {
+        var metadata: Logger.Metadata = Self.metadata(occurrence)
+        metadata["schedule"] = "\(terms.timetable)"
+        metadata["previous_schedule"] = "\(account.schedule)"
+        metadata["previous_scheduled"] = Self.text(account.occurrence)
+        logger.warning(
+            """
+            A job's schedule or the rules of its time zone have changed, so it may run twice. If this message repeats, \
+            give each schedule its own name, and all processes the same `tzdata`
+            """, metadata: metadata)
+    }
+
+    func cannotWrite(_ error: LockError) {
+        logger.warning(
+            "A job's account cannot be written, so a lost run may go unnoticed", metadata: ["error": "\(error)"])
+    }
+
+    private func message(for kind: JobAuditor.Finding.Kind) -> Logger.Message {
+        switch kind {
+        case .failed where terms.guarantee == .untilDone: "A scheduled job has failed, and has missed its deadline"
+        case .failed: "A scheduled job has failed or was cancelled, and is not repeated"
+        case .unfinished: "A scheduled job has started, but no end was recorded"
+        case .missed: "A scheduled job has missed its deadline, and no run was recorded"
+        case .unknown:
+            "A scheduled job has missed its deadline, unless its status shows that another process has run it"
+        }
+    }
+
+    private static func metadata(_ occurrence: Int64, _ error: (any Error)? = nil) -> Logger.Metadata {
+        var metadata: Logger.Metadata = ["scheduled": text(occurrence), "occurrence": "\(occurrence)"]
+        metadata["error"] = error.map { "\($0)" }
+        return metadata
+    }
+
+    private static func text(_ time: Int64) -> Logger.MetadataValue { "\(Date(milliseconds: time).ISO8601Format())" }
+}
+
+extension Date {
+    init(milliseconds: Int64) { self.init(timeIntervalSince1970: Double(milliseconds) / 1000) }
+}

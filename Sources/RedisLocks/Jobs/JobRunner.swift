@@ -1,0 +1,115 @@
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// Carries out what a job's state machine decides.
+final class JobRunner {
+    private struct TooEarly: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    /// A greater lead would let one fast clock suppress many runs.
+    private static let maximumLead: Duration = .seconds(5)
+
+    private let service: RedisLocks.JobService
+    private let bookkeeper: JobBookkeeper
+    private var machine: JobStateMachine
+    /// Changes only when the body starts. Until then, a record whose response was lost still counts as our own.
+    private var runID: OwnerID = PeriodicJob.makeRunID()
+    /// What the last review has read.
+    private var records: JobRecords?
+
+    private var loop: ServiceLoop { service.loop }
+    private var now: Int64 { loop.client.clock.wallTime }
+    var longestPause: Duration { machine.longestPause(at: now) }
+
+    init(_ service: RedisLocks.JobService, _ bookkeeper: JobBookkeeper) {
+        self.service = service
+        self.bookkeeper = bookkeeper
+        machine = JobStateMachine(service.terms)
+    }
+
+    func step() async throws {
+        switch machine.next(at: now) {
+        case .pause(let duration): await loop.pause(for: duration)
+        case .lock(let wait): try await attempt(machine.occurrence, waiting: wait)
+        }
+    }
+
+    private func attempt(_ occurrence: Int64, waiting wait: Duration) async throws {
+        let job: PeriodicJob = try PeriodicJob(
+            loop.name, instant: occurrence, period: service.terms.timetable.period, maximumLead: Self.maximumLead,
+            in: loop.client)
+        // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
+        var last: Result<JobStateMachine.Step, LockError> = .success(.release)
+        _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) { lease in
+            do throws(LockError) {
+                last = .success(try await prepare(job, under: lease))
+            } catch {
+                last = .failure(error)
+            }
+            guard case .success(.run) = last else { return }
+            try await job.attempt(runBody, service.terms.guarantee, under: lease, service.keys.times)
+        }
+        switch try last.get() {
+        case .skip: reportSkip(of: job, occurrence)
+        case .tooEarly:
+            throw TooEarly(
+                description:
+                    "The run of \(Date(milliseconds: occurrence).ISO8601Format()) is more than "
+                    + "\(Self.maximumLead.inSeconds) ahead of the server's clock; synchronize the clocks.")
+        default: break
+        }
+    }
+
+    /// Takes the steps that need Redis, and returns the first other one.
+    private nonisolated(nonsending) func prepare(_ job: PeriodicJob, under lease: Lease) async throws(LockError)
+        -> JobStateMachine.Step
+    {
+        var step: JobStateMachine.Step = machine.locked(at: now)
+        while true {
+            switch step {
+            case .ask(let isRecording):
+                let verdict: Result<Occurrence.Verdict, LockError> = await job.verdict(
+                    recordingAs: isRecording ? runID : nil, lease, service.keys.times)
+                step = machine.answered(try verdict.get())
+            case .openAccount:
+                try await bookkeeper.open(machine.occurrence, under: lease)
+                step = machine.openedAccount()
+            case .review:
+                let read: JobRecords = try await bookkeeper.settle(under: lease)
+                records = read
+                step = machine.reviewed(read)
+            case .run, .skip, .tooEarly, .release: return step
+            }
+        }
+    }
+
+    private nonisolated(nonsending) func runBody(under lease: Lease) async throws {
+        let occurrence: Int64 = machine.occurrence
+        runID = PeriodicJob.makeRunID()
+        var thrown: (any Error)?
+        do {
+            try await service.body(lease, Date(milliseconds: occurrence))
+        } catch {
+            thrown = error
+        }
+        // A body that was cancelled may have returned early.
+        let failure: (any Error)? = thrown ?? (Task.isCancelled ? CancellationError() : nil)
+        machine.runEnded(hasSucceeded: failure == nil)
+        await bookkeeper.close(occurrence, error: failure, under: lease)
+        if let thrown { throw thrown }
+    }
+
+    private func reportSkip(of job: PeriodicJob, _ occurrence: Int64) {
+        var skip: SkippedRun = SkippedRun(
+            name: loop.name, occurrence: occurrence, period: service.terms.timetable.period, wait: nil,
+            lastRun: records?.lastRun, lastAttempt: records?.lastAttempt)
+        if let account = records?.account, account.occurrence == occurrence {
+            skip.wasRunByOtherSchedule = !service.terms.hasSchedule(of: account)
+        }
+        job.report(skip)
+    }
+}

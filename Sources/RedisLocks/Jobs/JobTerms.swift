@@ -1,0 +1,28 @@
+/// When a job's occurrences may start, and how often. Times are in ms since 1970, on the client's wall clock.
+struct JobTerms: Sendable {
+    let timetable: Timetable
+    let startingDeadline: Duration
+    let guarantee: RunGuarantee
+
+    func deadline(of occurrence: Int64) -> Int64 {
+        min(occurrence + startingDeadline.milliseconds, timetable.instant(after: occurrence))
+    }
+
+    /// Returns the first occurrence whose deadline has not passed.
+    func firstOpen(at now: Int64) -> Int64 {
+        var candidate: Int64 = timetable.instant(after: now - startingDeadline.milliseconds)
+        while timetable.instant(after: candidate) <= now { candidate = timetable.instant(after: candidate) }
+        return candidate
+    }
+
+    func account(of occurrence: Int64, _ outcome: JobAccount.Outcome) -> JobAccount {
+        JobAccount(
+            occurrence: occurrence, outcome: outcome, next: timetable.instant(after: occurrence),
+            schedule: timetable.description)
+    }
+
+    /// The next occurrence differs if the account's writer has other rules for the time zone.
+    func hasSchedule(of account: JobAccount) -> Bool {
+        account.schedule == timetable.description && account.next == timetable.instant(after: account.occurrence)
+    }
+}

@@ -1,0 +1,71 @@
+import InMemoryLogging
+import Logging
+import RedisLocks
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@Suite("Jobs and leaders on a real server", .timeLimit(.minutes(5)))
+struct JobServerTests {
+    private let log = InMemoryLogHandler()
+    private var logger: Logger { Logger(label: "test") { _ in log } }
+
+    @Test("The manual's user reads a stored account, reports its gap, and keeps the new one for two periods")
+    func account() async throws {
+        try await RedisTestServer.with { server in
+            try await ShopUser.with([server.url], on: [server]) { urls in
+                var configuration = RedisLocks.Configuration.patient
+                configuration.keyPrefix = "shop:"
+                let key = "shop:redis-locks:{shop:job}:account:fence"
+                let period: Int64 = 366 * 86_400_000
+                try server.command("SET", key, "\(50 * period) succeeded \(51 * period) 7 every \(period) ms")
+                try await RedisLocks.with(.node(urls[0]), configuration: configuration, logger: logger) { locks in
+                    let (runs, ran) = AsyncStream<(Int64, Int64)>.makeStream()
+                    async let _ = locks.jobService(
+                        "job", schedule: .every(.milliseconds(period)), startingDeadline: .milliseconds(period)
+                    ) { ran.yield((Int64($1.timeIntervalSince1970) * 1000, $0.fencingToken)) }.run()
+                    let (occurrence, token) = try #require(await runs.first { _ in true })
+                    let expected = "\(occurrence) succeeded \(occurrence + period) \(token) every \(period) ms"
+                    try await waitUntil("the account is written") { try server.command("GET", key) == expected }
+                    #expect(try Int64(server.command("PTTL", key)) ?? 0 > 2 * period - 600_000)
+                    let counts = log.entries.filter { $0.level == .error }.map { $0.metadata["count"] }
+                    #expect(counts == ["\(occurrence / period - 51)"])
+                }
+            }
+        }
+    }
+
+    @Test("If the password is missing, each service ends with the client's own error", arguments: [false, true])
+    func missingPassword(isLeader: Bool) async throws {
+        try await RedisTestServer.with { server in
+            try server.command("CONFIG", "SET", "requirepass", "secret")
+            let locks = try RedisLocks(.node(server.url), configuration: .patient)
+            let service: any Service =
+                isLeader
+                ? try locks.leaderService("a") { _ in }
+                : try locks.jobService("a", schedule: .every(.seconds(86_400)), startingDeadline: .seconds(1)) { _, _ in
+                }
+            let own = await #expect(throws: LockError.self) { try await locks.run() }
+            let passed = await #expect(throws: LockError.self) { try await service.run() }
+            #expect(own?.code == .misconfigured && passed?.message == own?.message)
+        }
+    }
+
+    @Test(
+        "A key prefix gets a warning only if it seems to include a comment",
+        arguments: [
+            ("shop: # our keys", 1), ("shop:  #ours", 1), ("shop:# ours", 1), (#""shop:" # ours"#, 1),
+            ("shop: ; ours", 1),
+            ("shop: // ours", 1), ("shop:", 0), ("my shop:", 0), ("team#1:", 0), ("shop#", 0), ("app://a;b:", 0),
+        ])
+    func commentedPrefix(prefix: String, warnings: Int) async throws {
+        var configuration = RedisLocks.Configuration.patient
+        configuration.keyPrefix = prefix
+        try await RedisTestServer.with { server in
+            try await RedisLocks.with(.node(server.url), configuration: configuration, logger: logger) { locks in
+                try await locks.withLock("a") { _ throws in #expect(try server.command("EXISTS", prefix + "a") == "1") }
+            }
+        }
+        #expect(log.entries.count { $0.level == .warning && $0.metadata["key_prefix"] == "\"\(prefix)\"" } == warnings)
+    }
+}

@@ -23,7 +23,7 @@ RUN swift build -c release --static-swift-stdlib --build-system native --product
 
 FROM debian:12-slim
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends ca-certificates libhiredis0.14 libpq5 libsqlite3-0 libssl3 \
+    && apt-get install --yes --no-install-recommends ca-certificates libhiredis0.14 libpq5 libsqlite3-0 libssl3 tzdata \
     && rm -r /var/lib/apt/lists/* \
     && install --directory --owner 65534 /data
 COPY --from=build /usr/local/bin/Starter /usr/local/bin/

@@ -56,9 +56,9 @@ struct StarterProcessTests {
                 defer { first.process.close() }
                 let ann = try await first.sell(to: "ann")
                 try await waitUntil("ann has a receipt") { first.log.contains(ann) }
-                try await waitUntil("the job has run") { first.log.contains("Hourly report") }
+                try await waitUntil("the job has run") { first.log.contains("Nightly report") }
 
-                let second = try Starter(environment + ["REDIS_URL=\(redis.url)"])
+                let second = try Starter(environment + ["REDISLOCK_NODES=", "REDIS_URL=\(redis.url)"])
                 defer { second.process.close() }
                 let bob = try await second.sell(to: "bob")
                 try await waitUntil("bob has a receipt") { (first.log + second.log).contains(bob) }
@@ -70,7 +70,7 @@ struct StarterProcessTests {
                 #expect(!second.log.contains(ann))
                 try second.process.signal("INT")
                 #expect(try await second.exitStatus() == 0, "\(second.log)")
-                #expect(try redis.command("EXISTS", "sales", "hourly-report") == "0")
+                #expect(try redis.command("EXISTS", "sales", "nightly-report") == "0")
             }
         }
     }

@@ -19,10 +19,12 @@ struct App {
         }
     }
 
-    static func makeLocks(_ environment: Environment, logger: Logger) async throws -> RedisLocks {
-        var providers: [any ConfigProvider] = [EnvironmentVariablesProvider()]
+    static func makeLocks(logger: Logger) async throws -> RedisLocks {
+        // An empty variable would hide the value of a later provider.
+        let variables = ProcessInfo.processInfo.environment.filter { !$0.value.allSatisfy(" \t\r\"'".contains) }
+        var providers: [any ConfigProvider] = [EnvironmentVariablesProvider(environmentVariables: variables)]
         // Many hosting platforms set REDIS_URL. Prefer REDISLOCK_NODES, which redislock reads, too.
-        if let url = environment.get("REDIS_URL") {
+        if let url = variables["REDIS_URL"] {
             providers.append(EnvironmentVariablesProvider(environmentVariables: ["REDISLOCK_NODES": url]))
         }
         let settings: RedisLocks.Settings = try await .init(reader: ConfigReader(providers: providers))
@@ -33,7 +35,7 @@ struct App {
         let store: PostgreSQLReservationStore = try .init(url: environment.require("DATABASE_URL"))
         try await store.migrate()
         let shop: Shop = try await Shop(
-            locks: makeLocks(environment, logger: logger),
+            locks: makeLocks(logger: logger),
             reservations: ReservationService(store: store, logger: logger),
             documents: Documents(path: environment.get("DOCUMENTS_PATH") ?? "starter.sqlite"))
         try await shop.stock()
@@ -42,8 +44,8 @@ struct App {
         let port: Int = try environment.get("PORT") == nil ? 8080 : environment.require("PORT", as: Int.self)
         let server: some Service = Application(
             router: makeRouter(shop), configuration: .init(address: .hostname(host, port: port)), logger: logger)
-        let reports: some Service = try shop.hourlyReports {
-            logger.info("Hourly report", metadata: ["report": "\($0)"])
+        let reports: some Service = try shop.nightlyReports {
+            logger.info("Nightly report", metadata: ["report": "\($0)"])
         }
         let receipts: some Service = try shop.followSales {
             logger.info("Send a receipt", metadata: ["reservation": "\($0.id)"])

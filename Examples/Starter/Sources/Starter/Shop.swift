@@ -25,9 +25,12 @@ struct Shop: Sendable {
         }
     }
 
-    /// Every process runs this service, but only one of them updates the report in each hour.
-    func hourlyReports(_ publish: @escaping @Sendable (String) -> Void) throws -> some Service {
-        try locks.jobService("hourly-report", schedule: .every(.seconds(3600)), guarantee: .untilDone) { _, _ in
+    /// Every process runs this service, but only one of them updates the report each night.
+    func nightlyReports(_ publish: @escaping @Sendable (String) -> Void) throws -> some Service {
+        try locks.jobService(
+            "nightly-report", schedule: .daily(hour: 3, in: "Europe/Berlin"), guarantee: .untilDone,
+            startingDeadline: .seconds(25 * 3600)
+        ) { _, _ in
             publish(try await updateReport())
         }
     }

@@ -62,13 +62,13 @@ struct StarterTests {
         }
     }
 
-    @Test("The job runs once in an hour")
-    func hourlyJob() async throws {
+    @Test("The job catches up at its start, and runs again at 03:00 in Berlin")
+    func nightlyJob() async throws {
         try await withShop { shop, bed in
             let (reports, published) = AsyncStream<String>.makeStream()
-            async let _ = shop.hourlyReports { published.yield($0) }.run()
+            async let _ = shop.nightlyReports { published.yield($0) }.run()
             #expect(await reports.first { _ in true } == "Tickets sold: 0")
-            await bed.advance(by: .seconds(3599))
+            await bed.advance(by: .seconds(2 * 3600 - 1))
             try await sell(shop, to: "ann")
             await bed.advance(by: .seconds(1))
             #expect(await reports.first { _ in true } == "Tickets sold: 1")

@@ -10,6 +10,9 @@ package struct JobAccount: Sendable, Equatable {
         case failed
     }
 
+    /// Stands for the schedule of a run that kept no account.
+    static let unknownSchedule: String = "unknown"
+
     /// In ms since 1970.
     let occurrence: Int64
     var outcome: Outcome

@@ -40,6 +40,8 @@ struct JobAuditor {
 
     private static let readInterval: Int64 = 30_000
     private static let retryInterval: Int64 = 5_000
+    /// A process that got the lock just before a deadline, or whose clock is behind, may record its start this much later.
+    private static let grace: Int64 = 5_000
 
     /// Whether an occurrence has gone wrong, and none has succeeded since.
     private(set) var isFailing: Bool = false
@@ -48,6 +50,7 @@ struct JobAuditor {
     private var watched: Int64
     private var reportedRun: Int64?
     private var reportedGap: ClosedRange<Int64>?
+    private var hasLastReadFailed: Bool = false
     private var lastRead: Int64
     private var nextRead: Int64
 
@@ -73,9 +76,11 @@ struct JobAuditor {
     mutating func review(_ records: JobRecords, at now: Int64, isLocked: Bool) -> Review {
         var review: Review = Review()
         var isPending: Bool = false
+        let closed: Int64 = isLocked ? now : now - Self.grace
+        hasLastReadFailed = false
         isFailing = records.account?.isFailing ?? false
         if let latest = records.latest {
-            let standing: Standing = standing(of: latest, in: records, at: now, isLocked: isLocked)
+            let standing: Standing = standing(of: latest, in: records, at: closed, isLocked: isLocked)
             watched = standing == .due ? min(watched, latest - 1) : max(watched, latest)
             switch standing {
             case .succeeded: isFailing = false
@@ -86,12 +91,14 @@ struct JobAuditor {
                 review.needsLock = standing == .running
             case .lost(let kind):
                 review.findings = report(kind, of: latest)
-                // The account may belong to another schedule.
-                review.settlement = records.isAccountCurrent ? records.account : terms.account(of: latest, .failed)
+                // The occurrence may belong to another schedule, and must not begin a gap of this one.
+                let foreign: JobAccount = JobAccount(
+                    occurrence: latest, outcome: .failed, next: 0, schedule: JobAccount.unknownSchedule)
+                review.settlement = records.isAccountCurrent ? records.account : foreign
                 review.settlement?.outcome = .failed
             }
         }
-        if let gap = terms.timetable.occurrences(after: startOfGap(in: records), before: terms.firstOpen(at: now)) {
+        if let gap = terms.timetable.occurrences(after: startOfGap(in: records), before: terms.firstOpen(at: closed)) {
             review.findings += report(.missed, of: gap.range)
             review.settlement = terms.account(of: gap.range.upperBound, .failed)
         }
@@ -100,11 +107,14 @@ struct JobAuditor {
         return review
     }
 
+    /// One failure proves little, because the run may be going in another process.
     mutating func readFailed(at now: Int64) -> [Finding] {
         planRead(at: now, atLatestAfter: Self.retryInterval)
-        let gap: ClosedRange<Int64>? = terms.timetable.occurrences(after: watched, before: terms.firstOpen(at: now))?
-            .range
-        return gap.map { report(.unknown, of: $0) } ?? []
+        defer { hasLastReadFailed = true }
+        guard hasLastReadFailed,
+            let gap = terms.timetable.occurrences(after: watched, before: terms.firstOpen(at: now - Self.grace))
+        else { return [] }
+        return report(.unknown, of: gap.range)
     }
 
     /// Tells of this process's own run. There is no settlement if the occurrence is still due.
@@ -160,6 +170,7 @@ struct JobAuditor {
 
     private mutating func planRead(at now: Int64, atLatestAfter interval: Int64?) {
         lastRead = now
-        nextRead = min(terms.deadline(of: terms.firstOpen(at: now)), interval.map { now + $0 } ?? .max)
+        let deadline: Int64 = terms.deadline(of: terms.firstOpen(at: now - Self.grace))
+        nextRead = min(deadline + Self.grace, interval.map { now + $0 } ?? .max)
     }
 }

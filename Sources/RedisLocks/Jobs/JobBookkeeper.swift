@@ -42,7 +42,7 @@ final class JobBookkeeper: Sendable {
     }
 
     func open(_ occurrence: Int64, under lease: Lease) async throws(LockError) {
-        if let account = try await review(under: lease).records.account, !service.terms.hasSchedule(of: account) {
+        if let account = try await review(under: lease).records.account, service.terms.hasOtherSchedule(than: account) {
             reporter.scheduleChanged(from: account, before: occurrence)
         }
         let isFailing: Bool = auditor.withLock { $0.isFailing }

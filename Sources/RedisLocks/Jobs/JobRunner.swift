@@ -51,7 +51,10 @@ final class JobRunner {
                 last = .failure(error)
             }
             guard case .success(.run) = last else { return }
-            try await job.attempt(runBody, service.terms.guarantee, under: lease, service.keys.times)
+            let hasSucceeded: Bool = try await job.attempt(
+                runBody, service.terms.guarantee, under: lease, service.keys.times)
+            // The records come first, because they decide whether the run is repeated.
+            if hasSucceeded { await bookkeeper.close(occurrence, error: nil, under: lease) }
         }
         switch try last.get() {
         case .skip: reportSkip(of: job, occurrence)
@@ -87,7 +90,8 @@ final class JobRunner {
         }
     }
 
-    private nonisolated(nonsending) func runBody(under lease: Lease) async throws {
+    /// Returns whether the run has succeeded, and reports it at once if it has not.
+    private nonisolated(nonsending) func runBody(under lease: Lease) async throws -> Bool {
         let occurrence: Int64 = machine.occurrence
         runID = PeriodicJob.makeRunID()
         var thrown: (any Error)?
@@ -99,8 +103,10 @@ final class JobRunner {
         // A body that was cancelled may have returned early.
         let failure: (any Error)? = thrown ?? (Task.isCancelled ? CancellationError() : nil)
         machine.runEnded(hasSucceeded: failure == nil)
+        guard let failure else { return true }
         await bookkeeper.close(occurrence, error: failure, under: lease)
         if let thrown { throw thrown }
+        return false
     }
 
     private func reportSkip(of job: PeriodicJob, _ occurrence: Int64) {
@@ -108,7 +114,7 @@ final class JobRunner {
             name: loop.name, occurrence: occurrence, period: service.terms.timetable.period, wait: nil,
             lastRun: records?.lastRun, lastAttempt: records?.lastAttempt)
         if let account = records?.account, account.occurrence == occurrence {
-            skip.wasRunByOtherSchedule = !service.terms.hasSchedule(of: account)
+            skip.wasRunByOtherSchedule = service.terms.hasOtherSchedule(than: account)
         }
         job.report(skip)
     }

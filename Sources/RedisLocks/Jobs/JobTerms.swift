@@ -10,7 +10,11 @@ struct JobTerms: Sendable {
 
     /// Returns the first occurrence whose deadline has not passed.
     func firstOpen(at now: Int64) -> Int64 {
-        var candidate: Int64 = timetable.instant(after: now - startingDeadline.milliseconds)
+        // Look back no further than necessary, because a long deadline can span millions of occurrences.
+        let limit: Int64 = startingDeadline.milliseconds
+        var span: Int64 = 1000
+        while span < limit, timetable.instant(after: now - span) > now { span *= 2 }
+        var candidate: Int64 = timetable.instant(after: now - min(span, limit))
         while timetable.instant(after: candidate) <= now { candidate = timetable.instant(after: candidate) }
         return candidate
     }
@@ -19,6 +23,10 @@ struct JobTerms: Sendable {
         JobAccount(
             occurrence: occurrence, outcome: outcome, next: timetable.instant(after: occurrence),
             schedule: timetable.description)
+    }
+
+    func hasOtherSchedule(than account: JobAccount) -> Bool {
+        account.schedule != JobAccount.unknownSchedule && !hasSchedule(of: account)
     }
 
     /// The next occurrence differs if the account's writer has other rules for the time zone.

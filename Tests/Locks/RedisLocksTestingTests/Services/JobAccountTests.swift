@@ -97,7 +97,7 @@ struct JobAccountTests {
             let only = try process(test, guarantee) { if $0 == 0 { throw ServiceBed.Trouble() } }
             await bed.advance(by: .seconds(119))
             #expect(only.failing == (guarantee == .atMostOnce ? 1 : 0))
-            await bed.advance(by: .seconds(2))
+            await bed.advance(by: .seconds(7))
             #expect(only.failing == 1 && only.missedRuns == 1)
             try await bed.locks.forgetLastRun(of: "job")
             try await bed.advanceUntilDone {
@@ -114,11 +114,11 @@ struct JobAccountTests {
     func overrun() async throws {
         try await ServiceBed.with { bed, test in
             let only = try process(test) { if $0 == 0 { try await test.work(for: 900) } }
-            await bed.advance(by: .seconds(719))
+            await bed.advance(by: .seconds(724))
             #expect(test.reported == [] && only.failing == 0)
             await bed.advance(by: .seconds(2))
             #expect(test.reported == [10] && only.failing == 1)
-            await bed.advance(by: .seconds(478))
+            await bed.advance(by: .seconds(473))
             #expect(only.failing == 1)
             await bed.advance(by: .seconds(2))
             #expect(test.reported == [10] && only.failing == 0 && test.started == [0, 20])
@@ -146,6 +146,56 @@ struct JobAccountTests {
             #expect(new.failing == 0)
             await bed.advance(by: .seconds(600))
             #expect(test.started.count == 2 && test.errors.isEmpty && new.missedRuns == 0)
+        }
+    }
+
+    @Test("A failed run that kept no account is reported, but begins no gap of the new schedule")
+    func foreignFailure() async throws {
+        try await ServiceBed.with { bed, test in
+            _ = try? await bed.locks.runOnce("job", every: .seconds(86_400)) { _ in throw ServiceBed.Trouble() }
+            await bed.advance(by: .seconds(33 * 60))
+            let new = try process(test)
+            await bed.advance(by: .seconds(8 * 60))
+            #expect(
+                test.reported == [0] && test.started == [40] && test.logged("have changed") == 0 && new.failing == 0)
+        }
+    }
+
+    @Test("A run that records its start just after the deadline, or one failed read, is no alarm")
+    func closeCalls() async throws {
+        try await ServiceBed.with { bed, test in
+            await bed.advance(by: .milliseconds(119_500))
+            bed.nodes[0].inject(.delayReply(.milliseconds(400)), into: [.inspect])
+            let fleet = try (0..<2).map { _ in try process(test) { _ in try await test.work(for: 200) } }
+            await bed.advance(by: .seconds(605))
+            #expect(test.started == [0, 10])
+            bed.nodes[0].heal()
+            bed.nodes[0].inject(.loseReply, into: [.inspect], times: 6)
+            await bed.advance(by: .seconds(100))
+            #expect(test.reported == [] && fleet.map(\.failing) == [0, 0])
+        }
+    }
+
+    @Test("A cancellation just after a run has succeeded does not repeat it")
+    func cancelledAfterSuccess() async throws {
+        try await ServiceBed.with { bed, test in
+            let old = try process(test, .untilDone) { _ in
+                bed.nodes[0].inject(.delayReply(.milliseconds(300)), into: [.inspect], times: 1)
+            }
+            await bed.advance(by: .milliseconds(100))
+            old.task.cancel()
+            let new = try process(test, .untilDone)
+            await bed.advance(by: .seconds(30))
+            #expect(test.started == [0] && test.errors.isEmpty && new.failing == 0)
+        }
+    }
+
+    @Test("A deadline of a year does not slow down a job that runs each second")
+    func longDeadline() async throws {
+        try await ServiceBed.with { bed, test in
+            let only = try process(test, schedule: .every(.seconds(1)), deadline: 366 * 86_400)
+            await bed.advance(by: .seconds(30))
+            #expect(test.started.count == 31 && only.failing == 0)
         }
     }
 
@@ -240,9 +290,9 @@ struct JobAccountTests {
     func idle() async throws {
         try await ServiceBed.with { bed, test in
             let only = try process(test)
-            await bed.advance(by: .seconds(121))
+            await bed.advance(by: .seconds(126))
             let reads = bed.nodes[0].requestCount(.inspect)
-            await bed.advance(by: .seconds(478))
+            await bed.advance(by: .seconds(473))
             #expect(bed.nodes[0].requestCount(.inspect) == reads && only.failing == 0)
         }
     }

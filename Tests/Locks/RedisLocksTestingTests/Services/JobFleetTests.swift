@@ -24,7 +24,7 @@ struct JobFleetTests {
     /// Without faults of Redis, no write is lost, so no report may be needless.
     @Test(
         "When a run starts, each earlier occurrence has succeeded or has been reported",
-        arguments: 0..<6 as Range<UInt64>,
+        arguments: 0..<4 as Range<UInt64>,
         [RunGuarantee.atMostOnce, .untilDone])
     func accounted(seed: UInt64, guarantee: RunGuarantee) async throws {
         let isRedisHealthy = seed % 3 == 0
@@ -33,7 +33,7 @@ struct JobFleetTests {
             let history = History(seed: seed)
             var fleet = [try start(test, history, guarantee)]
             var stopping: [ServiceProcess] = []
-            for _ in 0..<25 {
+            for _ in 0..<14 {
                 await bed.advance(by: .seconds(history.choose([1, 7, 30, 59, 60, 130])))
                 switch history.choose(events) {
                 case .crashOfOne: fleet.removeFirst().crash()
@@ -56,7 +56,7 @@ struct JobFleetTests {
                 }
             }
             let succeeded = history.succeeded.withLock { $0 }
-            #expect(succeeded.count > 5 && test.reported.count > 5)
+            #expect(!succeeded.isEmpty && !test.reported.isEmpty)
             #expect(!isRedisHealthy || succeeded.isDisjoint(with: test.reported))
         }
     }

@@ -170,7 +170,7 @@ struct JobAccountTests {
             await bed.advance(by: .seconds(605))
             #expect(test.started == [0, 10])
             bed.nodes[0].heal()
-            bed.nodes[0].inject(.loseReply, into: [.inspect], times: 6)
+            bed.nodes[0].inject(.hang, into: [.inspect], times: 6)
             await bed.advance(by: .seconds(100))
             #expect(test.reported == [] && fleet.map(\.failing) == [0, 0])
         }

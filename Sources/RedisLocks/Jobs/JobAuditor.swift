@@ -56,7 +56,8 @@ struct JobAuditor {
 
     init(_ terms: JobTerms, at now: Int64) {
         self.terms = terms
-        watched = terms.firstOpen(at: now) - 1
+        // A process that has yet to connect has no chance at an occurrence whose deadline is near.
+        watched = terms.firstOpen(at: now + Self.grace) - 1
         lastRead = now
         nextRead = now
     }
@@ -98,7 +99,10 @@ struct JobAuditor {
                 review.settlement?.outcome = .failed
             }
         }
-        if let gap = terms.timetable.occurrences(after: startOfGap(in: records), before: terms.firstOpen(at: closed)) {
+        // Once a gap is certain, its newest occurrences join it, so that it stays one message.
+        if let gap = terms.timetable.occurrences(after: startOfGap(in: records), before: terms.firstOpen(at: now)),
+            terms.deadline(of: gap.range.lowerBound) <= closed
+        {
             review.findings += report(.missed, of: gap.range)
             review.settlement = terms.account(of: gap.range.upperBound, .failed)
         }

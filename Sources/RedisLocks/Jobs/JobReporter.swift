@@ -24,9 +24,11 @@ struct JobReporter: Sendable {
     }
 
     func started(at now: Int64) {
-        logger.info(
-            "A scheduled job is waiting for its runs",
-            metadata: ["schedule": "\(terms.timetable)", "next_run": Self.text(terms.timetable.instant(after: now))])
+        var metadata: Logger.Metadata = ["schedule": "\(terms.timetable)"]
+        metadata["next_run"] = Self.text(terms.timetable.instant(after: now))
+        let open: Int64 = terms.firstOpen(at: now)
+        if open <= now { metadata["due_unless_done"] = Self.text(open) }
+        logger.info("A job's schedule is active", metadata: metadata)
     }
 
     func report(_ findings: [JobAuditor.Finding], isFailing: Bool, error: (any Error)? = nil) {

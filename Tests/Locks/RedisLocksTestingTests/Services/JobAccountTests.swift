@@ -59,14 +59,14 @@ struct JobAccountTests {
             let old = try process(test)
             await bed.advance(by: .seconds(60))
             await old.group.triggerGracefulShutdown()
-            await bed.advance(by: .seconds(32 * 60))
+            await bed.advance(by: .seconds(31 * 60 + 2))
             let first = try process(test)
             await bed.advance(by: .seconds(1))
             let second = try process(test)
             await bed.advance(by: .seconds(1))
             #expect(test.reported == [10, 20, 30] && test.errors.count == 1 && test.logged("no run was recorded") == 1)
             #expect(first.missedRuns == 3 && second.missedRuns == 0 && first.failing == 1 && second.failing == 1)
-            await bed.advance(by: .seconds(7 * 60))
+            await bed.advance(by: .seconds(8 * 60))
             #expect(test.started == [0, 40] && test.errors.count == 1 && first.failing == 0 && second.failing == 0)
         }
     }
@@ -164,9 +164,12 @@ struct JobAccountTests {
     @Test("A run that records its start just after the deadline, or one failed read, is no alarm")
     func closeCalls() async throws {
         try await ServiceBed.with { bed, test in
+            bed.hold("job")
+            let early = try process(test) { _ in try await test.work(for: 200) }
             await bed.advance(by: .milliseconds(119_500))
+            bed.nodes[0].expire("job")
             bed.nodes[0].inject(.delayReply(.milliseconds(400)), into: [.inspect])
-            let fleet = try (0..<2).map { _ in try process(test) { _ in try await test.work(for: 200) } }
+            let fleet = [early, try process(test) { _ in try await test.work(for: 200) }]
             await bed.advance(by: .seconds(605))
             #expect(test.started == [0, 10])
             bed.nodes[0].heal()
@@ -196,6 +199,17 @@ struct JobAccountTests {
             let only = try process(test, schedule: .every(.seconds(1)), deadline: 366 * 86_400)
             await bed.advance(by: .seconds(30))
             #expect(test.started.count == 31 && only.failing == 0)
+        }
+    }
+
+    @Test("A first start just before a deadline is no alarm")
+    func lateFirstStart() async throws {
+        try await ServiceBed.with { bed, test in
+            await bed.advance(by: .milliseconds(119_900))
+            bed.nodes[0].inject(.delayReply(.milliseconds(300)), times: 1)
+            let only = try process(test)
+            await bed.advance(by: .seconds(60))
+            #expect(test.started == [] && test.errors.isEmpty && only.failing == 0)
         }
     }
 

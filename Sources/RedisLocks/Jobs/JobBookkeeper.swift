@@ -36,13 +36,16 @@ final class JobBookkeeper: Sendable {
     /// Reports what has gone wrong, and notes that in the account.
     @discardableResult
     func settle(under lease: Lease) async throws(LockError) -> JobRecords {
-        let (records, review) = try await review(under: lease)
+        let (records, review) = try await review(at: now, under: lease)
         await write(review.settlement, under: lease)
         return records
     }
 
     func open(_ occurrence: Int64, under lease: Lease) async throws(LockError) {
-        if let account = try await review(under: lease).records.account, service.terms.hasOtherSchedule(than: account) {
+        // The run has begun in time, even if its deadline has passed since.
+        let start: Int64 = min(now, service.terms.deadline(of: occurrence) - 1)
+        let records: JobRecords = try await review(at: start, under: lease).records
+        if let account = records.account, service.terms.hasOtherSchedule(than: account) {
             reporter.scheduleChanged(from: account, before: occurrence)
         }
         let isFailing: Bool = auditor.withLock { $0.isFailing }
@@ -61,16 +64,16 @@ final class JobBookkeeper: Sendable {
     private func needsLock() async -> Bool {
         let start: Int64 = now
         do {
-            return try await review(under: nil).review.needsLock
+            return try await review(at: start, under: nil).review.needsLock
         } catch {
             if !loop.isOver { audit(error: error) { JobAuditor.Review(findings: $0.readFailed(at: start)) } }
             return false
         }
     }
 
-    private func review(under lease: Lease?) async throws(LockError) -> (records: JobRecords, review: JobAuditor.Review)
-    {
-        let start: Int64 = now
+    private func review(at start: Int64, under lease: Lease?) async throws(LockError) -> (
+        records: JobRecords, review: JobAuditor.Review
+    ) {
         let records: JobRecords = try await service.keys.read()
         return (records, audit { $0.review(records, at: start, isLocked: lease?.isValid == true) })
     }

@@ -20,7 +20,7 @@ struct ZoneFileTests {
     }
 
     /// `zdump` asks the C library, and prints each offset with the local time from which it applies.
-    private func compare(_ name: String, in folder: String = ZoneFile.systemFolder) async throws {
+    private func wrongTimes(of name: String, in folder: String = ZoneFile.systemFolder) async throws -> [Int64] {
         let file = try ZoneFile(named: name, in: folder)
         let lines = try await output(["zdump", "-i", "-c", "1950,2120", "\(folder)/\(name)"]).split(separator: "\n")
         func seconds(_ text: Substring) -> Int64 {
@@ -34,14 +34,14 @@ struct ZoneFileTests {
             return (Int64(day.timeIntervalSince1970) + seconds(fields[1]) - seconds(fields[2]), seconds(fields[2]))
         }
         try #require(!changes.isEmpty)
-        for (change, end) in zip(changes, changes.dropFirst().map(\.time) + [4_733_510_400]) {
+        return zip(changes, changes.dropFirst().map(\.time) + [4_733_510_400]).flatMap { change, end in
             let times = Array(stride(from: change.time, to: end, by: 40 * 86_400)) + [end - 1]
-            try #require(times.filter { file.offset(at: $0) != change.offset } == [], "\(name)")
+            return times.filter { file.offset(at: $0) != change.offset }
         }
     }
 
     @Test("Zones of each kind have the offsets of the C library from 1950 to 2120", arguments: samples)
-    func sample(name: String) async throws { try await compare(name) }
+    func sample(name: String) async throws { #expect(try await wrongTimes(of: name) == []) }
 
     @Test("All zones have the offsets of the C library, also in files that leave the most to their rule")
     func allZones() async throws {
@@ -52,9 +52,9 @@ struct ZoneFileTests {
         try await withTemporaryDirectory { slim in
             _ = try await output(["PATH=/usr/sbin:/usr/bin", "zic", "-b", "slim", "-d", slim, source])
             for name in names {
-                try await compare(name, in: slim)
+                #expect(try await wrongTimes(of: name, in: slim) == [], "\(name)")
                 if FileManager.default.fileExists(atPath: "\(ZoneFile.systemFolder)/\(name)") {
-                    try await compare(name)
+                    #expect(try await wrongTimes(of: name) == [], "\(name)")
                 }
             }
         }

@@ -166,16 +166,15 @@ struct JobAccountTests {
         try await ServiceBed.with { bed, test in
             bed.hold("job")
             let early = try process(test) { _ in try await test.work(for: 200) }
-            await bed.advance(by: .milliseconds(119_500))
+            await bed.advance(by: .milliseconds(119_900))
             bed.nodes[0].expire("job")
-            bed.nodes[0].inject(.delayReply(.milliseconds(400)), into: [.inspect])
+            bed.nodes[0].inject(.delayReply(.milliseconds(300)), into: [.inspect], times: 4)
             let fleet = [early, try process(test) { _ in try await test.work(for: 200) }]
             await bed.advance(by: .seconds(605))
-            #expect(test.started == [0, 10])
-            bed.nodes[0].heal()
+            #expect(test.started == [0, 10] && test.reported == [])
             bed.nodes[0].inject(.hang, into: [.inspect], times: 6)
             await bed.advance(by: .seconds(100))
-            #expect(test.reported == [] && fleet.map(\.failing) == [0, 0])
+            #expect(test.errors.isEmpty && fleet.map(\.failing) == [0, 0], "\(test.errors)")
         }
     }
 

@@ -1,4 +1,5 @@
 import Logging
+import RedisLocks
 
 /// Loads and saves one consumer's position in the store.
 struct BookmarkKeeper: Sendable {
@@ -21,6 +22,39 @@ struct BookmarkKeeper: Sendable {
         return position
     }
 
+    /// Writes the token and returns the bookmark, so that a leader whose token is refused handles no event.
+    func takeOver(token: Int64) async throws -> String {
+        let stored: ConsumerPosition = try await load()
+        guard stored.token <= token else { throw StaleFence(token: token, seen: stored.token) }
+        let own: ConsumerPosition = ConsumerPosition(bookmark: stored.bookmark, token: token)
+        guard try await save(own, replacing: stored.bookmark) else { throw Self.unsaved }
+        return stored.bookmark
+    }
+
+    /// Keeps the stored token, so that a former leader stays fenced off.
+    func move(from expected: String, to bookmark: String) async throws(ReservationError) {
+        do {
+            _ = try await feed.page(after: bookmark, limit: 1)
+        } catch {
+            guard case .invalidRequest = error.code else { throw error }
+            throw .invalid("/to", "`to` is not a bookmark of this store. Pass that of an event or a page, or 0.")
+        }
+        // An election between the read and the save changes only the token.
+        for attempt in 0..<5 {
+            guard let stored = try await read() else {
+                throw .invalid("/name", "The store has no consumer of this name. Pass the name that it runs under.")
+            }
+            // The response to the last save may have been lost.
+            if attempt > 0, stored.bookmark == bookmark { return }
+            guard stored.bookmark == expected else {
+                throw .invalid(
+                    "/from", "The consumer's bookmark is \(stored.bookmark) now. Read its status, and decide again.")
+            }
+            if try await save(ConsumerPosition(bookmark: bookmark, token: stored.token), replacing: expected) { return }
+        }
+        throw Self.unsaved
+    }
+
     /// Returns `false` if the store has another bookmark or a greater token, or has lost the new bookmark's entry.
     func save(_ position: ConsumerPosition, replacing previous: String?) async throws(ReservationError) -> Bool {
         try await caller.query("consume", isTraced: false) { () async throws(StoreError) in
@@ -35,12 +69,12 @@ struct BookmarkKeeper: Sendable {
         }
     }
 
-    static let unsaved: ReservationError = ReservationError(
+    private static let unsaved: ReservationError = ReservationError(
         .busy,
         "The store did not accept the consumer's bookmark. If that lasts, a policy hides its row, or it was restored apart "
             + "from the ledger: correct its row in reservation_feed_consumer, or give the consumer a new name.")
 
-    private func read() async throws(ReservationError) -> ConsumerPosition? {
+    func read() async throws(ReservationError) -> ConsumerPosition? {
         try await caller.query("consume", isTraced: false) { () async throws(StoreError) in
             try await store.position(ofConsumer: name)
         }

@@ -1,135 +1,143 @@
-import Logging
-import Metrics
 import Reactor
 import RedisLocks
 
-#if canImport(FoundationEssentials)
-    import FoundationEssentials
-#else
-    import Foundation
-#endif
+/// Carries out what a consumer's state machine decides, for as long as this process leads.
+struct ConsumerTerm: Sendable {
+    private typealias Input = ConsumerStateMachine.Input
 
-/// Handles events for as long as this process leads a consumer.
-struct ConsumerTerm {
-    private static let pageSize: Int = 500
-    private static let saveInterval: Duration = .seconds(1)
     /// A store that is down must not delay the shutdown for long.
     private static let lastSaveTimeout: Duration = .seconds(2)
+    private static let cancellationTimeout: Duration = .seconds(2)
 
-    private let keeper: BookmarkKeeper
-    private let lease: Lease
-    private let handler: @Sendable (ReservationEvent) async throws -> Void
-    private let lag: Gauge
-    private var backOff: ConsumerBackOff
-    /// The bookmark in the store, or `nil` if it must be loaded.
-    private var saved: String?
-    private var handled: String = "0"
-    private var unsavedEvents: Int = 0
-    private var nextSave: ContinuousClock.Instant
-
-    init(_ keeper: BookmarkKeeper, lease: Lease, handler: @escaping @Sendable (ReservationEvent) async throws -> Void) {
-        self.keeper = keeper
-        self.lease = lease
-        self.handler = handler
-        lag = Gauge(label: "reservations_consumer_lag_seconds", dimensions: [("consumer", keeper.name)])
-        backOff = ConsumerBackOff(keeper)
-        nextSave = keeper.feed.clock.now
-    }
+    let keeper: BookmarkKeeper
+    let reporter: ConsumerReporter
+    let lease: Lease
+    let handler: @Sendable (ReservationEvent) async throws -> Void
 
     private var clock: RuntimeClock { keeper.feed.clock }
     /// A process that was frozen sees its lease expire before its task is cancelled.
-    private var leads: Bool { !ConsumerBackOff.isStopping && lease.isValid }
-    private var position: ConsumerPosition { ConsumerPosition(bookmark: handled, token: lease.fencingToken) }
-    private var isSaveDue: Bool { unsavedEvents >= Self.pageSize || clock.now >= nextSave }
+    private var leads: Bool { !ConsumerReporter.isStopping && lease.isValid }
 
-    mutating func run() async throws {
-        defer { lag.record(0) }
+    func run(failures: inout ConsumerStateMachine.Failures) async throws {
         while leads {
-            do {
-                // A failed save may have taken effect. Only its repetition can tell, so that must precede further events.
-                if isSaveDue { try await save() }
-                if saved == nil { try await takeOver() }
-                try await handlePage()
-            } catch let error as ReservationError {
-                // A restore has lost our position, and has taken the stored bookmark back, too.
-                if case .invalidRequest = error.code, saved != nil {
-                    saved = nil
-                    let reason: String = "The store has lost events, so the consumer reloads its bookmark."
-                    await backOff.wait(after: ReservationError(error.code, reason))
-                } else {
-                    await backOff.wait(after: error)
-                }
+            let machine: ConsumerStateMachine = try await runToEnd(
+                ConsumerStateMachine(token: lease.fencingToken, failures: failures, at: clock.now))
+            failures = machine.failures
+            if let save = machine.lastSave { await saveAtEnd(save.bookmark, replacing: save.previous) }
+            guard machine.end == .reload else { return }
+            // A bookmark that can never be used would otherwise be reloaded without a break.
+            await clock.pauseUnlessStopping(for: .seconds(1))
+        }
+    }
+
+    private func runToEnd(_ start: ConsumerStateMachine) async throws -> ConsumerStateMachine {
+        try await withThrowingTaskGroup(of: Input.self) { group in
+            var machine: ConsumerStateMachine = start
+            while leads {
+                for action in machine.actions(at: clock.now) { group.addTask { try await perform(action) } }
+                guard machine.end == nil, let input = try await group.next() else { break }
+                machine.receive(input, at: clock.now)
             }
-        }
-        await saveAtEnd()
-    }
-
-    /// Writes the token first, so that a leader whose token is refused handles no event.
-    private mutating func takeOver() async throws {
-        handled = try await cancellingAtGracefulShutdown { [keeper, token = lease.fencingToken] in
-            let stored: ConsumerPosition = try await keeper.load()
-            guard stored.token <= token else { throw StaleFence(token: token, seen: stored.token) }
-            let own: ConsumerPosition = ConsumerPosition(bookmark: stored.bookmark, token: token)
-            guard try await keeper.save(own, replacing: stored.bookmark) else { throw BookmarkKeeper.unsaved }
-            return stored.bookmark
-        }
-        saved = handled
-        unsavedEvents = 0
-    }
-
-    private mutating func handlePage() async throws {
-        let page: EventPage = try await cancellingAtGracefulShutdown { [keeper, handled, wait] in
-            try await keeper.feed.poll(after: handled, limit: Self.pageSize, wait: wait)
-        }
-        for event in page.events {
-            guard leads, saved != nil else { return }
-            lag.record(max(Double(clock.wallTime) / 1_000 - event.at.timeIntervalSince1970, 0))
-            do {
-                try await handler(event)
-            } catch {
-                try? await save()
-                return await backOff.wait(after: error, at: event)
+            var watchdog: Task<Void, Never>?
+            defer { watchdog?.cancel() }
+            if let end = machine.end {
+                reporter.ended(end)
+                group.cancelAll()
+                watchdog = (machine.handling?.event).map(resignUnlessStopped)
             }
-            // A handler that was cancelled may have returned early.
-            guard !Task.isCancelled else { return }
-            handled = event.bookmark
-            unsavedEvents += 1
-            backOff.reset()
-            if isSaveDue { try await save() }
+            while machine.handling != nil, let input = try await group.next() { machine.receive(input, at: clock.now) }
+            watchdog?.cancel()
+            group.cancelAll()
+            // A store that hangs may take long to give up a cancelled call, and the standby need not wait for that.
+            if machine.end == .silentStore { try? await lease.release() }
+            for try await input in group { machine.receive(input, at: clock.now) }
+            return machine
         }
-        handled = page.bookmark
-        if page.events.isEmpty { lag.record(0) }
-        if isSaveDue { try await save() }
-        backOff.reset()
     }
 
-    private var wait: Duration { unsavedEvents > 0 ? nextSave - clock.now : Self.saveInterval }
-
-    private mutating func save() async throws {
-        guard unsavedEvents > 0, let previous = saved, !ConsumerBackOff.isStopping else { return }
-        nextSave = clock.now
-        let isSaved: Bool = try await cancellingAtGracefulShutdown { [keeper, position] in
-            try await keeper.save(position, replacing: previous)
+    /// A handler that ignores its cancellation would otherwise keep every other process from going on.
+    private func resignUnlessStopped(handling event: ReservationEvent) -> Task<Void, Never> {
+        clock.detach {
+            guard (try? await clock.sleep(for: Self.cancellationTimeout)) != nil else { return }
+            reporter.handlerIgnoredCancellation(at: event)
+            try? await lease.release()
         }
-        saved = isSaved ? handled : nil
-        unsavedEvents = 0
-        nextSave = clock.now + Self.saveInterval
+    }
+
+    private func perform(_ action: ConsumerStateMachine.Action) async throws -> Input {
+        do {
+            switch action {
+            case .takeOver: return .tookOver(bookmark: try await keeper.takeOver(token: lease.fencingToken))
+            case .check: return .checked(try await keeper.read())
+            case .save(let bookmark, let previous):
+                return .saved(isAccepted: try await keeper.save(position(at: bookmark), replacing: previous))
+            case .read(let bookmark): return await read(after: bookmark)
+            case .handle(let event): return await handle(event)
+            case .pause(let duration):
+                try? await clock.sleep(for: duration)
+                return Task.isCancelled ? .woke : .paused
+            case .wake(let time):
+                await clock.pauseUnlessStopping(for: time - clock.now)
+                return .woke
+            }
+        } catch let error as ReservationError {
+            reporter.storeFailed(error)
+            return .callFailed
+        }
+    }
+
+    private func read(after bookmark: String) async -> Input {
+        do {
+            return .read(
+                try await keeper.feed.poll(after: bookmark, limit: ConsumerStateMachine.pageSize, wait: .seconds(1)))
+        } catch {
+            guard case .invalidRequest = error.code else {
+                reporter.storeFailed(error)
+                return .readFailed
+            }
+            // The restore has taken the stored bookmark back, too.
+            reporter.storeFailed(
+                ReservationError(error.code, "The store has lost events, so the consumer reloads its bookmark."))
+            return .positionLost
+        }
+    }
+
+    private func handle(_ event: ReservationEvent) async -> Input {
+        do {
+            try await handler(event)
+            return Task.isCancelled ? .interrupted : .handled(event)
+        } catch {
+            if !(ConsumerReporter.isStopping && error is CancellationError) { reporter.handlerFailed(error, at: event) }
+            return Task.isCancelled ? .interrupted : .handlerFailed(event)
+        }
+    }
+
+    private func position(at bookmark: String) -> ConsumerPosition {
+        ConsumerPosition(bookmark: bookmark, token: lease.fencingToken)
     }
 
     /// Saves in a task of its own, because this one may be cancelled.
-    private func saveAtEnd() async {
-        guard unsavedEvents > 0, let saved else { return }
-        let save: @Sendable () async -> Bool = { [keeper, position, clock] in
+    private func saveAtEnd(_ bookmark: String, replacing candidates: [String]) async {
+        let save: @Sendable () async -> Bool = {
             await clock.withTimeout(Self.lastSaveTimeout) {
-                (try? await keeper.save(position, replacing: saved)) == true
+                for previous in candidates
+                where (try? await keeper.save(position(at: bookmark), replacing: previous)) == true {
+                    return true
+                }
+                return false
             }
         }
         // A test may end without advancing its clock, so the limit holds in real time, too.
         let saving: Task<Bool, Never> = Task(executorPreference: clock.executor) {
             await RuntimeClock.system.withTimeout(Self.lastSaveTimeout, save)
         }
-        if await !saving.value {
-            keeper.logger.warning("A consumer of the feed has not saved its last bookmark, so events may be repeated")
-        }
+        if await !saving.value { reporter.lastSaveFailed() }
+    }
+}
+
+extension RuntimeClock {
+    /// Ends early at a graceful shutdown or a cancellation.
+    func pauseUnlessStopping(for duration: Duration) async {
+        try? await cancellingAtGracefulShutdown { try await self.sleep(for: duration) }
     }
 }

@@ -1,6 +1,13 @@
 import Logging
+import Reactor
 import RedisLocks
 import ServiceLifecycle
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
 
 extension EventFeed {
     /// Creates a service that passes each event to `handler`, in one process of your fleet at a time.
@@ -10,14 +17,16 @@ extension EventFeed {
     /// idempotent. After a restore of the store, the service continues from the restored bookmark.
     ///
     /// If the handler throws, the service logs the event and repeats it, with pauses that grow to 30 s. Later events wait
-    /// for it, so catch errors that will not go away. See `docs/orders.md#the-feed`.
+    /// for it, so catch errors that will not go away. After 15 s of errors of the handler or the store, another process gets
+    /// its turn. If the bookmark stands still for 30 s before an event, every process warns. See `docs/orders.md#the-feed`.
     ///
     /// - Parameters:
-    ///   - name: the name of the bookmark, and of the lock for which the processes compete. Stores that share a lock client
-    ///     need different names.
+    ///   - name: the name of the bookmark, and of the lock for which the processes compete. Stores that share Redis
+    ///     and a key prefix need different names.
     ///   - locks: the client with which the processes elect their leader.
     ///   - start: where to begin if the store has no bookmark for this name.
-    ///   - handler: your work for one event. A graceful shutdown waits for it, and a lost lease cancels it.
+    ///   - handler: your work for one event. A graceful shutdown waits for it, and a lost lease, a resignation
+    ///     or a move cancels it.
     /// - Returns: the service, which you run in a `ServiceGroup` or a task.
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the name or the bookmark is invalid, or
     ///   ``ReservationError/Code/misconfigured`` if the store does not conform to ``ConsumerStore``.
@@ -35,11 +44,9 @@ extension EventFeed {
             feed: self, store: try service.caller.store(as: (any ConsumerStore).self), name: name, start: start,
             logger: logger)
         do throws(LockError) {
-            let leader: RedisLocks.LeaderService = try locks.leaderService(name) { lease in
-                var term: ConsumerTerm = ConsumerTerm(keeper, lease: lease, handler: handler)
-                try await term.run()
-            }
-            return Consumer(keeper: keeper, leader: leader)
+            // This checks the name.
+            _ = try locks.leaderService(name) { _ in }
+            return Consumer(keeper: keeper, locks: locks, handler: handler)
         } catch {
             throw .invalid("/name", error.message)
         }
@@ -59,7 +66,8 @@ extension EventFeed {
         }
 
         let keeper: BookmarkKeeper
-        let leader: RedisLocks.LeaderService
+        let locks: RedisLocks
+        let handler: @Sendable (ReservationEvent) async throws -> Void
 
         /// The name under which a `ServiceGroup` logs this service.
         public var description: String { "Consumer(\(keeper.name))" }
@@ -69,19 +77,47 @@ extension EventFeed {
         /// - Throws: an error only for a setting that cannot work, such as a schema that is not migrated, or a first
         ///   bookmark that the store does not have.
         public func run() async throws {
-            try await withTaskExecutorPreference(keeper.feed.clock.executor) { try await loadAndLead() }
+            try await withTaskExecutorPreference(keeper.feed.clock.executor) {
+                let reporter: ConsumerReporter = ConsumerReporter(keeper)
+                // The start is stored before the election, so that an outage of Redis does not move it.
+                guard try await load(reporter) else { return }
+                try await withThrowingDiscardingTaskGroup { group in
+                    group.addTask {
+                        var monitor: ConsumerMonitor = ConsumerMonitor(keeper, reporter: reporter, locks: locks)
+                        await monitor.run()
+                    }
+                    defer { group.cancelAll() }
+                    try await leader(reporter).run()
+                }
+            }
         }
 
-        private func loadAndLead() async throws {
-            var backOff: ConsumerBackOff = ConsumerBackOff(keeper)
-            // The start is stored before the election, so that an outage of Redis does not move it.
-            while !ConsumerBackOff.isStopping {
+        /// Returns `false` if the service is stopped first.
+        private func load(_ reporter: ConsumerReporter) async throws -> Bool {
+            var failures: Int = 0
+            while !ConsumerReporter.isStopping {
                 do {
                     _ = try await cancellingAtGracefulShutdown { try await keeper.load() }
-                    return try await leader.run()
+                    return true
                 } catch let error as ReservationError where error.isRetryable && error.code != .closed {
-                    await backOff.wait(after: error)
+                    reporter.storeFailed(error)
+                    failures += 1
+                    await keeper.feed.clock.pauseUnlessStopping(for: ConsumerStateMachine.pause(after: failures))
                 }
+            }
+            return false
+        }
+
+        private func leader(_ reporter: ConsumerReporter) throws(LockError) -> RedisLocks.LeaderService {
+            let failures: OutlinedMutex<ConsumerStateMachine.Failures> = OutlinedMutex(.init())
+            // Other processes name the holder in their warnings, even if it has no `holderName`.
+            let process: ProcessInfo = .processInfo
+            let metadata: String = "process \(process.processIdentifier) on \(process.hostName)"
+            return try locks.leaderService(keeper.name, metadata: metadata) { lease in
+                var known: ConsumerStateMachine.Failures = failures.withLock { $0 }
+                defer { failures.withLock { $0 = known } }
+                try await ConsumerTerm(keeper: keeper, reporter: reporter, lease: lease, handler: handler)
+                    .run(failures: &known)
             }
         }
     }

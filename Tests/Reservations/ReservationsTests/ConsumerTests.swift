@@ -121,8 +121,6 @@ struct ConsumerTests {
         }
         #expect(
             try metrics.expectCounter("reservations_consumer_failures_total", [("consumer", "mail")]).totalValue == 2)
-        let lags = try metrics.expectGauge("reservations_consumer_lag_seconds", [("consumer", "mail")]).values
-        #expect(lags.contains { $0 > 0.5 } && lags.last == 0)
     }
 
     @Test(

@@ -22,7 +22,7 @@ struct ReleasedReservationTests {
                         throw CancellationError()
                     }.run()
                     try await waitUntil("the consumer has failed") {
-                        made.counters.contains { $0.dimensions.first?.0 == "consumer" }
+                        made.counters.contains { $0.dimensions.first?.0 == "consumer" && $0.totalValue > 0 }
                     }
                 }
             }

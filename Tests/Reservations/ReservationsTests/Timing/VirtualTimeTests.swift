@@ -50,7 +50,8 @@ struct VirtualTimeTests {
             async let _ = consumer.run()
             await bed.advance(by: .seconds(100))
             let pauses = calls.withLock { zip($0.dropFirst(), $0).map { ($0 - $1) / .seconds(1) } }
-            #expect(pauses == [0.25, 0.5, 1, 2, 4, 8, 16, 30, 30])
+            // After each long pause, it resigns, and stands again a second later.
+            #expect(pauses.map { ($0 * 4).rounded() / 4 } == [0.25, 0.5, 1, 2, 4, 9, 17, 31, 31])
         }
     }
 

@@ -1,0 +1,97 @@
+import Logging
+import Metrics
+import Reactor
+import RedisLocks
+import ServiceLifecycle
+
+/// The log messages and the metrics of a consumer in one process.
+final class ConsumerReporter: Sendable {
+    static var isStopping: Bool { Task.isCancelled || Task.isShuttingDownGracefully }
+
+    private static let storeWarningInterval: Duration = .seconds(10)
+
+    let lag: Gauge
+    private let failures: Counter
+    private let keeper: BookmarkKeeper
+    private let lastStoreWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
+
+    private var logger: Logger { keeper.logger }
+
+    init(_ keeper: BookmarkKeeper) {
+        self.keeper = keeper
+        lag = Gauge(label: "reservations_consumer_lag_seconds", dimensions: [("consumer", keeper.name)])
+        failures = Counter(label: "reservations_consumer_failures_total", dimensions: [("consumer", keeper.name)])
+    }
+
+    func storeFailed(_ error: ReservationError) {
+        // Stopping cancels the calls to the store.
+        guard !Self.isStopping else { return }
+        failures.increment()
+        let now: ContinuousClock.Instant = keeper.feed.clock.now
+        let isDue: Bool = lastStoreWarning.withLock { last in
+            if let last, now - last < Self.storeWarningInterval { return false }
+            last = now
+            return true
+        }
+        if isDue { warn(of: error, [:]) }
+    }
+
+    func handlerFailed(_ error: any Error, at event: ReservationEvent) {
+        failures.increment()
+        warn(of: error, Self.metadata(of: event))
+    }
+
+    func ended(_ end: ConsumerStateMachine.End) {
+        switch end {
+        case .reload: logger.notice("The stored position has changed, so a consumer of the feed reloads it")
+        case .failingHandler: logger.notice("A consumer of the feed resigns, so that another process can try its event")
+        case .silentStore:
+            failures.increment()
+            logger.warning("A consumer of the feed resigns, because its store has failed to answer for 15 s")
+        }
+    }
+
+    func handlerIgnoredCancellation(at event: ReservationEvent) {
+        logger.warning(
+            "A consumer's handler ignores its cancellation, so this process resigns until the handler returns",
+            metadata: Self.metadata(of: event))
+    }
+
+    func lastSaveFailed() {
+        logger.warning("A consumer of the feed has not saved its last bookmark, so events may be repeated")
+    }
+
+    /// `lock` is `nil` if Redis could not be asked.
+    func stalled(at position: ConsumerPosition, before event: ReservationEvent, lock: LockStatus?) {
+        var metadata: Logger.Metadata = Self.metadata(of: event)
+        metadata["bookmark"] = "\(position.bookmark)"
+        guard let lock, lock.isHeld == true else {
+            return logger.warning(
+                "A consumer of the feed is stalled, and seems to have no leader: check that Redis grants its lock",
+                metadata: metadata)
+        }
+        let holders: [String] = (lock.holderNames + lock.holders.compactMap(\.metadata)).filter { !$0.isEmpty }
+        metadata["holder"] = "\(holders.isEmpty ? "a process without a holderName" : holders.joined(separator: ", "))"
+        // Each leader of this store's consumer writes its token first.
+        guard lock.holders.contains(where: { $0.fencingToken == position.token }) else {
+            return logger.warning(
+                """
+                A consumer of the feed is stalled, because its name is a lock whose holder does not write to this store. \
+                If that is another store's consumer, give each store its own `keyPrefix` or consumer name
+                """, metadata: metadata)
+        }
+        logger.warning(
+            "A consumer of the feed is stalled at an event: mend its handler, or skip the event with `moveConsumer`",
+            metadata: metadata)
+    }
+
+    private func warn(of error: any Error, _ metadata: Logger.Metadata) {
+        logger.warning(
+            "A consumer of the feed has had an error, and tries again",
+            metadata: metadata.merging(["error": "\(error)"]) { $1 })
+    }
+
+    private static func metadata(of event: ReservationEvent) -> Logger.Metadata {
+        ["event": "\(event.kind.rawValue) \(event.bookmark)", "reservation": "\(event.reservation.id)"]
+    }
+}

@@ -224,7 +224,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// - Throws: `StoreError.Code.busy` if other transactions are still in the way after
     ///   ``Configuration/migrationTimeout``. The message names them, and nothing has been changed.
     ///   `StoreError.Code.misconfigured` if the login is refused, if a right is missing, if a new schema's database is
-    ///   not in UTF8, if this library cannot use the schema's version, if a sequence is behind its table, or if row-level
+    ///   not in UTF8, if this library cannot use the version of the server or of the schema, if a sequence is behind its table, or if row-level
     ///   security hides a table. `StoreError.Code.unavailable` if the server is unreachable.
     public func migrate() async throws(StoreError) { try await migrate(isExplicit: false) }
 
@@ -244,7 +244,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// If the indexes for searches are missing, the method only logs a warning.
     ///
     /// - Throws: `StoreError.Code.misconfigured` if the schema is missing, older than this library, or too new for it,
-    ///   if a sequence is behind its table, or if row-level security hides a table.
+    ///   if the server is older than PostgreSQL 14, if a sequence is behind its table, or if row-level security hides a table.
     ///   The message says what to do. `StoreError.Code.unavailable` if the server is unreachable.
     public func verifySchema() async throws(StoreError) {
         try await mappingErrors { () async throws(DatabaseError) in

@@ -29,7 +29,9 @@ extension StoreError {
         case _ where sqlState.hasPrefix("23"): self.init(.refusedByConstraint, error.message, effect: effect)
         case "42P01", "42883", "42704", "42703":
             self.init(
-                .misconfigured, "The schema is missing or has another version: call `migrate()`. \(error.message)",
+                .misconfigured,
+                "The schema is missing or has another version: call `migrate()` as the schema's owner, because no "
+                    + "other user can upgrade it. \(error.message)",
                 effect: effect)
             cause = .missingSchema
         default: self.init(.failed, error.message, effect: effect)

@@ -61,7 +61,7 @@ extension StoreError {
             advice = "The file holds no SQLite database, or the database is encrypted: choose another file."
         case .SQLITE_CORRUPT: advice = "The database is damaged: restore it from a backup."
         case .SQLITE_ERROR where error.message?.hasPrefix("no such table") == true:
-            advice = "The database has no schema yet: call `migrate()` first."
+            advice = "The database lacks a table that this version needs: call `migrate()` first."
             cause = .missingSchema
         case .SQLITE_ERROR where error.message?.hasSuffix("already exists") == true:
             advice = "The database already has a table whose name the store needs: give the store a file of its own."

@@ -10,6 +10,9 @@ struct InstalledSchema {
     /// Returns the schema's version: `nil` if `schema_version` is missing, and 0 if it is empty. Throws if this program
     /// can neither use nor upgrade the version.
     func version() async throws(DatabaseError) -> Int? {
+        if let server = try await value("SELECT current_setting('server_version') WHERE \(SchemaProblem.isServerOld)") {
+            throw DatabaseError(.refused, SchemaProblem.oldServer(version: server))
+        }
         let isOurs = try await value(
             "SELECT bool_or(a.attname = 'usable_from') FROM pg_attribute a WHERE a.attrelid = to_regclass($1)",
             ["\(quoted).schema_version"])

@@ -43,6 +43,9 @@ struct MigrationScript {
                 usable int;
                 revision int := 0;
             BEGIN
+            IF \(SchemaProblem.isServerOld) THEN
+                \(Self.raise(SchemaProblem.oldServer(version: "%"))), current_setting('server_version');
+            END IF;
             PERFORM set_config('search_path', quote_ident(target) || ', pg_temp', true), set_config('lock_timeout', '0', true),
                 set_config('standard_conforming_strings', 'on', true);
             PERFORM pg_advisory_xact_lock(hashtextextended(target, 5090));

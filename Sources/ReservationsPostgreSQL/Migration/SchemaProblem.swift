@@ -1,5 +1,12 @@
 /// The messages that say why a schema cannot be used or migrated. `migrate()` and the printed script share them.
 enum SchemaProblem {
+    /// On an older server, the functions can be installed, but every confirmation fails.
+    static let isServerOld: String = "current_setting('server_version_num')::int < 140000"
+
+    static func oldServer(version: String) -> String {
+        "The server is PostgreSQL \(version), but reservations need PostgreSQL 14 or newer: upgrade the server."
+    }
+
     static func encoding(_ name: String) -> String {
         "The database has the encoding \(name), but reservations need UTF8: create a database with "
             + "CREATE DATABASE shop ENCODING 'UTF8' TEMPLATE template0."

@@ -58,7 +58,7 @@ struct RoleTests {
         ]
         for call in calls {
             let error = await #expect(throws: ReservationError.self) { _ = try await call() }
-            #expect(error?.code == .misconfigured && error?.message.contains("migrate") == true, "\(error as Any)")
+            #expect(error?.code == .misconfigured && error?.message.contains("owner") == true, "\(error as Any)")
         }
         #expect(try await service.audit().isClean)
         return try await service.confirm(hold.id, for: "ann", key: "paid")

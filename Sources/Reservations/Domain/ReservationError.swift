@@ -47,6 +47,7 @@ public struct ReservationError: Error, Sendable {
         /// create the bucket with ``ReservationService/restock(_:by:actor:key:)``.
         case unknownBucket(Bucket)
         /// The request was given up because too many requests competed at the same time, or because it timed out.
+        /// A payment also gets this code while the successor of its changed hold is still held.
         ///
         /// Nothing was changed. Retry with the same idempotency key after ``ReservationError/retryAfter``.
         case busy

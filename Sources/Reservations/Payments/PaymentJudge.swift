@@ -1,3 +1,9 @@
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 /// Turns the result of a confirmation into a verdict that no later attempt can contradict.
 struct PaymentJudge {
     let caller: StoreCaller
@@ -29,23 +35,42 @@ struct PaymentJudge {
         }
     }
 
-    /// Another attempt may have sold the hold since our confirmation, so only the store's answer counts.
+    /// Another attempt may have sold the hold since our confirmation, so only the store's answer counts. A hold and its
+    /// successors are one purchase, and the last of them decides.
     private func refuse(in store: any PaymentStore) async throws(ReservationError) -> PaymentVerdict {
-        switch try await caller.withRetry({ () async throws(StoreError) in try await store.refuse(payment) }) {
-        case .refused: return .refused(.expired)
-        case .notFound: throw .notFound(attempts: 1)
-        case .notExpired(let found):
+        var last: PaymentRefusal = payment
+        while true {
+            let isChanged: Bool = last.id != payment.id
+            let found: Reservation
+            switch try await caller.withRetry({ () async throws(StoreError) in try await store.refuse(last) }) {
+            case .refused: return .refused(isChanged ? .changed : .expired)
+            case .notFound: throw .notFound(attempts: 1)
+            case .notExpired(let reservation): found = reservation
+            }
             switch found.state {
-            case .cancelled: return .refused(found.replacedBy == nil ? .cancelled : .changed)
+            case .cancelled:
+                guard let next = found.replacedBy else { return .refused(isChanged ? .changed : .cancelled) }
+                last = PaymentRefusal(reference: payment.reference, id: next, holder: payment.holder)
             case .confirmed, .returned:
                 if found.reference?.hasSameBytes(as: payment.reference) == true { return try await bought(found) }
                 return .alreadySold(try await resolver.latest(after: found))
+            case .held where isChanged: throw stillHeld(found)
             case .held, .expired:
                 throw ReservationError(
                     .busy, "The store's clock was set back, so the hold is live again. Repeat the call.",
                     retryAfter: RetryAdvice.busy(attempts: 1))
             }
         }
+    }
+
+    private func stillHeld(_ successor: Reservation) -> ReservationError {
+        let remaining: Double = successor.expiresAt.timeIntervalSince1970 - Double(caller.clock.wallTime) / 1_000
+        let seconds: Int = max(Int(remaining.rounded(.up)), 1)
+        return ReservationError(
+            .busy,
+            "The hold was changed to \(successor.id), which this payment can still buy, so there is no verdict yet. "
+                + "Apply the payment to that hold if it covers its price, or ask again in \(seconds) s.",
+            retryAfter: .seconds(seconds))
     }
 
     private func bought(_ sale: Reservation) async throws(ReservationError) -> PaymentVerdict {

@@ -1,10 +1,10 @@
-/// What to do with one payment for one hold. See ``ReservationService/applyPayment(_:to:for:)``.
+/// What to do with one payment for one hold, together with the holds that have replaced it. See ``ReservationService/applyPayment(_:to:for:)``.
 public enum PaymentVerdict: Sendable, Hashable {
     /// This payment has bought the hold. The value is what the buyer has now, after any exchanges and partial returns.
     case sold(Reservation)
     /// This payment has bought the hold, and everything has been returned since. Do nothing.
     case returned
-    /// This payment will never buy the hold. Refund the price of this hold, once.
+    /// This payment will never buy the hold. Refund it once, even if a hold and its successor are both refused.
     case refused(Reason)
     /// Something else has confirmed the hold. The value is that sale as it is now, even if it has been returned.
     ///
@@ -18,7 +18,7 @@ public enum PaymentVerdict: Sendable, Hashable {
         case expired
         /// The hold was cancelled.
         case cancelled
-        /// The hold was replaced by one with other lines, which has another price.
+        /// The hold was replaced by one with other lines, which has since been cancelled or has expired.
         case changed
     }
 }

@@ -317,6 +317,7 @@ public final class ReservationService: Service, Sendable {
     ///
     /// Call it for each message from your payment provider, and for each hold that the payment covers. You can repeat it
     /// at any time. A refusal is final: no process can then sell this hold for this payment, even with `confirm`.
+    /// If the hold was changed, the verdict is that of its last successor, which this call never sells.
     /// The store must conform to ``PaymentStore``. See `docs/reservations.md#payments`.
     ///
     /// - Parameters:
@@ -328,7 +329,9 @@ public final class ReservationService: Service, Sendable {
     ///   that ``ReservationService`` lists, it can be one of these:
     ///   - ``ReservationError/Code/outOfStock(_:)`` or ``ReservationError/Code/itemNotOpen(_:opensAt:)`` if a late payment
     ///     may still get its units or seats. ``ReservationError/retryAfter`` says when to ask again.
-    ///   - ``ReservationError/Code/notFound`` if the holder has no such reservation, for example after a restore.
+    ///   - ``ReservationError/Code/busy`` if the hold was changed, and its successor is still held.
+    ///     ``ReservationError/retryAfter`` is the time until that expires.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no such reservation, for example after a restore or an erasure.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call for this payment is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the payment's id is invalid.
     public func applyPayment(_ payment: String, to id: ReservationID, for holder: String) async throws(ReservationError)

@@ -34,7 +34,7 @@ struct ShopRecipes: Sendable {
             do {
                 switch try await service.applyPayment(payment, to: hold, for: buyer) {
                 case .sold, .returned: break
-                case .refused: try await refundOnce(payment, priceOf: hold)
+                case .refused: try await refundOnce(payment, forCartOf: hold)
                 case .alreadySold(let sale): try await askStaff(payment, sale.reference)
                 }
             } catch {
@@ -80,7 +80,7 @@ struct ShopRecipes: Sendable {
     }
 
     private func show(_ values: Any?...) { screen.write("\(values)") }
-    private func refundOnce(_ payment: String, priceOf hold: ReservationID) async throws {
+    private func refundOnce(_ payment: String, forCartOf hold: ReservationID) async throws {
         try providers.request("refund \(hold)")
     }
     private func askStaff(_ payment: String, _ reference: String?) async throws {

@@ -1,7 +1,7 @@
 import Reservations
 
 enum PaymentChecks {
-    static let all: [ConformanceCheck] = verdicts + refusals
+    static let all: [ConformanceCheck] = verdicts + refusals + changes
 
     private static let verdicts: [ConformanceCheck] = [
         shopCheck("A repeated payment reports what the buyer has now, also after its key is forgotten") { shop in
@@ -36,13 +36,13 @@ enum PaymentChecks {
             let holds = try await together(4) { _ in try await shop.hold(line) }
             try await shop.outlive(holds[0])
             try await shop.service.cancel(holds[1].id, for: "ann")
-            try await shop.change(holds[2], to: line, line)
+            try await shop.service.cancel(shop.change(holds[2], to: line, line).id, for: "ann")
             for (hold, reason) in zip(holds, [PaymentVerdict.Reason.expired, .cancelled, .changed]) {
                 try same(try await payStrictly(hold, in: shop), .refused(reason), "The verdict")
                 try same(try await shop.pay(hold), .refused(reason), "The verdict with rehold")
             }
             try same(try await shop.pay(holds[3]), .sold(await shop.confirm(holds[3])), "The live hold")
-            try await shop.rig.expect(line.bucket, held: 2, sold: 1)
+            try await shop.rig.expect(line.bucket, held: 0, sold: 1)
         },
         shopCheck("A late payment has no verdict while others only hold its units") { shop in
             for bucket in try await [shop.stock("a", 1), shop.seats(1)[0]] {
@@ -134,6 +134,71 @@ enum PaymentChecks {
                 try await ShopChecker(shop.rig, over: ProbedStore(inner: shop.rig.store)).pay(hold)
             }
             try same(try await shop.stored(hold), hold, "The hold")
+        },
+    ]
+
+    private static let changes: [ConformanceCheck] = [
+        shopCheck("A changed hold has no verdict while its successor is held, and then that of the sale") { shop in
+            let line = Line(try await shop.stock("a", 9))
+            let first = try await shop.hold(line)
+            let last = try await shop.change(shop.change(first, to: line, line), to: line, line, line, key: "again")
+            do {
+                throw ContractViolation("There is a verdict: \(try await shop.pay(first))")
+            } catch let error as ReservationError {
+                try check(
+                    error.isRetryable && error.retryAfter ?? .zero > .seconds(60), "\(error) has no time to ask again.")
+            }
+            try same(try await shop.stored(last), last, "The successor")
+            let verdict = try await shop.pay(last)
+            let sale = try await shop.confirm(last)
+            try same([verdict, try await shop.pay(first)], [.sold(sale), .sold(sale)], "The verdicts")
+            try same(try await shop.pay(first, with: "second"), .alreadySold(sale), "A second payment")
+            _ = try await shop.service.giveBack(sale.id, for: "ann")
+            try same(try await shop.pay(first), .returned, "After a return")
+        },
+        shopCheck("A refusal for a changed hold binds its expired successor, also after a late sale") { shop in
+            let line = Line(try await shop.stock("a", 9))
+            let first = try await shop.hold(line)
+            let last = try await shop.change(first, to: line, line)
+            try await shop.outlive(last)
+            try same(try await shop.pay(first), .refused(.changed), "The verdict")
+            try same(try await shop.pay(last), .refused(.expired), "The successor's verdict with rehold")
+            try await refused(as: "hold-expired") { try await shop.confirm(last) }
+            let sale = try await shop.confirm(last, key: "second")
+            try same(try await shop.pay(first), .refused(.changed), "After a late sale")
+            try same(try await shop.pay(first, with: "second"), .sold(sale), "The payment of the late sale")
+        },
+        shopCheck("A process that was about to refuse a payment follows a change that another one has made") { shop in
+            let line = Line(try await shop.stock("a", 9))
+            let first = try await shop.hold(line)
+            let second = try await shop.change(first, to: line, line)
+            let calls = Tally()
+            let frozen = try shop.rig.service(
+                over: SlowRefuser(inner: shop.rig.store) {
+                    if calls.add() == 2 { _ = try? await shop.confirm(shop.change(second, to: line, key: "again")) }
+                })
+            let verdict = try await frozen.applyPayment("payment", to: first.id, for: "ann")
+            try same(
+                verdict, try await shop.service.currentSale(of: first.id, for: "ann").map { .sold($0) }, "The verdict")
+        },
+        shopCheck("A hold and its successor are never both refused and sold") { shop in
+            let line = Line(try await shop.stock("a", 40))
+            for round in 0..<12 {
+                let first = try await shop.hold(line)
+                let last = try await shop.change(first, to: line, line, key: "change \(round)")
+                if round % 3 > 0 { try await shop.outlive(last) }
+                let verdicts = try await together(4) { index -> PaymentVerdict? in
+                    do {
+                        return try await shop.pay(index == round % 4 ? last : first)
+                    } catch let error as ReservationError where error.isRetryable {
+                        return nil
+                    }
+                }
+                let sale = try await shop.service.currentSale(of: first.id, for: "ann")
+                let allowed: Set<PaymentVerdict> = sale.map { [.sold($0)] } ?? [.refused(.changed), .refused(.expired)]
+                let all = try await verdicts.compactMap { $0 } + [shop.pay(first), shop.pay(last)]
+                try check(allowed.isSuperset(of: all), "The verdicts contradict each other: \(all)")
+            }
         },
     ]
 

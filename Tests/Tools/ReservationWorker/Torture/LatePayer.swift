@@ -1,7 +1,7 @@
 import Foundation
 import Reservations
 
-/// Pays for holds at about the moment when they expire. Holders are named after the time, so all processes pay for the same holds.
+/// Changes and pays for holds at about the moment when they expire. Holders are named after the time, so all processes pay for the same holds.
 struct LatePayer {
     static let prefix = "payer-"
 
@@ -29,13 +29,24 @@ struct LatePayer {
         let hold = try await patiently {
             try await strict.reserve([Line(.counted("item 3"))], for: holder, ttl: .seconds(1), key: "k")
         }
-        let delay = hold.expiresAt.timeIntervalSinceNow + .random(in: -0.01...0.1)
+        let delay = hold.expiresAt.timeIntervalSinceNow + .random(in: -0.05...0.1)
         try await Task.sleep(for: .seconds(min(delay, 1.1)))  // sleep: the buyer pays
-        if Int.random(in: 0..<8) == 0 { _ = try? await lenient.confirm(hold.id, for: holder, key: "payment") }
+        var ids = [hold.id]
+        if Int.random(in: 0..<3) == 0 {
+            let lines = [Line(.counted("item 3"), quantity: 2)]
+            if let changed = try? await strict.orders.change(hold.id, to: lines, for: holder, key: "change") {
+                ids.append(changed.id)
+            }
+        }
+        if Int.random(in: 0..<8) == 0 {
+            _ = try? await lenient.confirm(ids[ids.count - 1], for: holder, key: "payment")
+        }
         for service in [Int.random(in: 0..<4) == 0 ? lenient : strict, lenient] {
-            switch try await patiently({ try await service.applyPayment("payment", to: hold.id, for: holder) }) {
+            let id = ids[.random(in: ids.indices)]
+            switch try await patiently({ try await service.applyPayment("payment", to: id, for: holder) }) {
             case .sold(let sale): say("confirmed \(holder) \(sale.id)")
-            case .refused(.expired): say("refunded \(holder) \(hold.id)")
+            // The book looks for a sale of the first hold or any successor.
+            case .refused(.expired), .refused(.changed): say("refunded \(holder) \(hold.id)")
             case let verdict: say("broken \(holder) got \(verdict)")
             }
         }

@@ -81,8 +81,10 @@ final class ConsumerReporter: Sendable {
                 """, metadata: metadata)
         }
         logger.warning(
-            "A consumer of the feed is stalled at an event: mend its handler, or skip the event with `moveConsumer`",
-            metadata: metadata)
+            """
+            A consumer of the feed is stalled at an event: check that the lock's holder is alive, and why its handler \
+            is slow or fails. If the event can never be handled, skip it with `moveConsumer`
+            """, metadata: metadata)
     }
 
     private func warn(of error: any Error, _ metadata: Logger.Metadata) {

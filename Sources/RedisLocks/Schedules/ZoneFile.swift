@@ -19,7 +19,7 @@ package struct ZoneFile: Sendable {
 
     private let firstOffset: Int64
     private let transitions: [(time: Int64, offset: Int64)]
-    /// Applies after the last transition.
+    /// Applies from the last transition on.
     private let rule: ZoneRule?
 
     package static var systemFolder: String {
@@ -63,7 +63,7 @@ package struct ZoneFile: Sendable {
     }
 
     package func offset(at time: Int64) -> Int64 {
-        if let rule, time > transitions.last?.time ?? .min { return rule.offset(at: time) }
+        if let rule, time >= transitions.last?.time ?? .min { return rule.offset(at: time) }
         return transitions.last { $0.time <= time }?.offset ?? firstOffset
     }
 }

@@ -166,9 +166,10 @@ struct JobAccountTests {
         try await ServiceBed.with { bed, test in
             bed.hold("job")
             let early = try process(test) { _ in try await test.work(for: 200) }
-            await bed.advance(by: .milliseconds(119_900))
+            await bed.advance(by: .milliseconds(119_500))
             bed.nodes[0].expire("job")
-            bed.nodes[0].inject(.delayReply(.milliseconds(300)), into: [.inspect], times: 4)
+            // The lock is granted behind the first read, at 119.9 s, and the run starts after the deadline.
+            bed.nodes[0].inject(.delayReply(.milliseconds(400)), into: [.inspect], times: 4)
             let fleet = [early, try process(test) { _ in try await test.work(for: 200) }]
             await bed.advance(by: .seconds(605))
             #expect(test.started == [0, 10] && test.reported == [])

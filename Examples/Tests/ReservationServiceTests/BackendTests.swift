@@ -65,11 +65,16 @@ struct BackendTests {
             #expect(try await post(hold.path() + "/payment", nil).status == 400)
             #expect(try await service.send(.POST, hold.path() + "/payment", as: Buyer(), key: "p").status == 403)
             #expect(try await service.backend(.POST, hold.path() + "/payment", for: "bob", key: "p").status == 404)
-            #expect(try await verdict(old, "p") == "refused changed")
+            #expect(try await post(old.path() + "/payment", "p").status == 503)
             #expect(try await verdict(hold, "p") == "sold p")
+            #expect(try await verdict(old, "p") == "sold p")
             #expect(try await verdict(hold, "q") == "already-sold p")
             _ = try await post(hold.path() + "/return", nil)
             #expect(try await verdict(hold, "p") == "returned")
+            let first = try await post("/v1/reservations", "3", 1)
+            let last = try await post(first.path() + "/change", "4", 2)
+            _ = try await service.backend(.DELETE, last.path(), for: "ann")
+            #expect(try await verdict(first, "r") == "refused changed")
         }
     }
 

@@ -17,8 +17,8 @@ extension RedisLocks {
     /// ```
     ///
     /// Each scheduled time is an *occurrence*. Until its deadline, the service keeps trying through outages, and waits
-    /// for an earlier run that is still going. It never catches an occurrence up after that. Errors of `body` do not end
-    /// the service.
+    /// while another run holds the lock. An occurrence that has not started by then is skipped. Errors of `body` do not
+    /// end the service.
     ///
     /// If an occurrence does not succeed, some process logs an error, at the latest when the next run starts. See
     /// `docs/primitives.md#when-a-run-is-lost`.

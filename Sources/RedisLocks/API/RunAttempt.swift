@@ -48,9 +48,6 @@ extension RunAttempt {
             holderName: words[4].isEmpty ? nil : words[4])
     }
 
-    /// How long the nodes keep the record, in ms.
-    package var retention: Int64 { Occurrence.retention(period: period?.milliseconds ?? 0) }
-
     /// Returns the latest attempt that any node has. Older versions record no attempts, so one from before `run` is
     /// outdated.
     static func latest(of attempts: [RunAttempt], since run: LockStatus.Run?) -> RunAttempt? {

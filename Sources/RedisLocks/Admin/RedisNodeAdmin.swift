@@ -94,9 +94,9 @@ struct RedisNodeAdmin {
             decode: ScriptReply.queue, then: completion)
     }
 
-    func lastAttempt(of name: LockName, writing attempt: RunAttempt?, isAsking: Bool) {
+    func lastAttempt(of name: LockName, writing attempt: RunAttempt?, keeping retention: Int64, isAsking: Bool) {
         let key = Keyspace.attemptKey(of: name)
-        let write = attempt.map { RedisCommand("SET", key, $0.record, "PX", "\($0.retention)") }
+        let write = attempt.map { RedisCommand("SET", key, $0.record, "PX", "\(retention)") }
         finish(with: write ?? RedisCommand("GET", key), isAsking: isAsking, decode: ScriptReply.lastAttempt)
     }
 

@@ -14,7 +14,10 @@ struct PeriodicJob {
     private var logger: Logger { isScheduled ? client.observer.serviceLogger : client.observer.logger }
 
     /// `instant` is in ms since 1970. By default, it may be ahead of the server's clock by the period, or else by a day.
-    init(_ name: String, instant: Int64, period: Duration? = nil, maximumLead: Duration? = nil, in client: LockClient)
+    init(
+        _ name: String, instant: Int64, period: Duration? = nil, maximumLead: Duration? = nil, retention: Int64? = nil,
+        in client: LockClient
+    )
         throws(LockError)
     {
         guard instant >= 0 else {
@@ -28,7 +31,7 @@ struct PeriodicJob {
         occurrence = Occurrence(
             name: try LockName(name, under: client.prefix), instant: instant,
             period: period?.milliseconds ?? 86_400_000,
-            maximumLead: maximumLead?.milliseconds)
+            maximumLead: maximumLead?.milliseconds, retention: retention)
     }
 
     /// Chooses the occurrence whose period contains the current time on the caller's clock.
@@ -115,7 +118,7 @@ struct PeriodicJob {
     /// valid lease, or it could overwrite the attempt of the next holder.
     private func record(_ attempt: RunAttempt, under lease: Lease, _ times: LockTimes) async {
         guard lease.isValid else { return }
-        _ = await askAll(.lastAttempt(occurrence.name, writing: attempt), times)
+        _ = await askAll(.lastAttempt(occurrence.name, writing: attempt, keeping: occurrence.retention), times)
     }
 
     private func readSkip(afterWaiting wait: Duration?, _ times: LockTimes) async -> SkippedRun {

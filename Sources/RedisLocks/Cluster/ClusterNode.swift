@@ -92,7 +92,7 @@ package final class ClusterNode: LockNode {
         case .occurrence(let occurrence): send(request, for: occurrence.name, deadline, completion)
         case .raise(let name, _), .inspect(let name, _), .readQueue(let name, _), .look(let name), .breakLock(let name):
             send(request, for: name, deadline, completion)
-        case .readHolder(let name, _), .readOwner(let name), .lastRun(let name, _), .lastAttempt(let name, _),
+        case .readHolder(let name, _), .readOwner(let name), .lastRun(let name, _), .lastAttempt(let name, _, _),
             .account(let name, _, _):
             send(request, for: name, deadline, completion)
         case .ping, .checkReplicas: broadcast(request, needsAll: false, deadline, completion)

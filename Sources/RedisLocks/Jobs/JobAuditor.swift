@@ -84,7 +84,13 @@ struct JobAuditor {
             let standing: Standing = standing(of: latest, in: records, at: closed, isLocked: isLocked)
             watched = standing == .due ? min(watched, latest - 1) : max(watched, latest)
             switch standing {
-            case .succeeded: isFailing = false
+            case .succeeded:
+                isFailing = false
+                // The attempt of a repetition by hand may expire long before the account does.
+                if records.account?.outcome == .failed, records.isAccountCurrent {
+                    review.settlement = records.account
+                    review.settlement?.outcome = .succeeded
+                }
             case .reported: break
             case .running, .due:
                 isPending = true

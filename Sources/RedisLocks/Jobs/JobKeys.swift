@@ -5,7 +5,7 @@ struct JobKeys: Sendable {
     let client: LockClient
     let name: LockName
     let times: LockTimes
-    /// How long the nodes keep the account, in ms.
+    /// How long the nodes keep the records, in ms.
     let retention: Int64
 
     /// A key that the nodes will never let us read counts as missing, because the job must run without it.

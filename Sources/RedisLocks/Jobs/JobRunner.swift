@@ -41,7 +41,7 @@ final class JobRunner {
     private func attempt(_ occurrence: Int64, waiting wait: Duration) async throws {
         let job: PeriodicJob = try PeriodicJob(
             loop.name, instant: occurrence, period: service.terms.timetable.period, maximumLead: Self.maximumLead,
-            in: loop.client)
+            retention: service.keys.retention, in: loop.client)
         // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
         var last: Result<JobStateMachine.Step, LockError> = .success(.release)
         _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) { lease in

@@ -47,7 +47,7 @@ extension RedisLocks {
         try PeriodicJob.check(startingDeadline, called: "starting deadline", of: name)
         let keys: JobKeys = JobKeys(
             client: client, name: try LockName(name, under: client.prefix), times: times,
-            retention: Occurrence.retention(period: timetable.period?.milliseconds ?? 0))
+            retention: timetable.retention)
         return JobService(
             loop: ServiceLoop(client: client, name: name), lock: lock, keys: keys,
             terms: JobTerms(timetable: timetable, startingDeadline: startingDeadline, guarantee: guarantee), body: body)

@@ -23,8 +23,8 @@ package enum NodeRequest: Sendable, Equatable {
     case readOwner(LockName)
     /// Reads the record of a periodic job. If it names the occurrence `forgetting`, it is set back to just before that.
     case lastRun(LockName, forgetting: Int64?)
-    /// Reads the last attempt of a periodic job, or replaces it.
-    indirect case lastAttempt(LockName, writing: RunAttempt?)
+    /// Reads the last attempt of a periodic job, or replaces it for that many ms.
+    indirect case lastAttempt(LockName, writing: RunAttempt?, keeping: Int64 = 0)
     /// Reads the account of a scheduled job, or replaces it for that many ms.
     indirect case account(LockName, writing: JobAccount?, keeping: Int64)
     /// Finds the keys that begin with this text, and could be the names of locks.

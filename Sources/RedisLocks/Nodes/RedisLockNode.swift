@@ -120,7 +120,8 @@ final class RedisLockNode: MasterNode {
         case .readHolder(let name, let mayBeLarge):
             admin.readHolder(of: name, mayBeLarge: mayBeLarge, isAsking: isAsking)
         case .readOwner(let name): admin.readOwner(of: name, isAsking: isAsking)
-        case .lastAttempt(let name, let attempt): admin.lastAttempt(of: name, writing: attempt, isAsking: isAsking)
+        case .lastAttempt(let name, let attempt, let retention):
+            admin.lastAttempt(of: name, writing: attempt, keeping: retention, isAsking: isAsking)
         case .account(let name, let account, let retention):
             admin.account(of: name, writing: account, keeping: retention, isAsking: isAsking)
         case .lastRun(let name, let occurrence): admin.lastRun(of: name, forgetting: occurrence, isAsking: isAsking)

@@ -15,19 +15,23 @@ package struct Occurrence: Sendable, Equatable {
     package let period: Int64
     /// How far the instant may be ahead of the server's clock.
     package let maximumLead: Int64
+    /// How long the nodes keep the job's records.
+    package let retention: Int64
     /// A value unique to one run, or `nil` to only read the record. The lease's owner value would not be unique,
     /// because a hand-off passes it on.
     package var runID: OwnerID?
 
-    package init(name: LockName, instant: Int64, period: Int64, maximumLead: Int64? = nil, runID: OwnerID? = nil) {
+    package init(
+        name: LockName, instant: Int64, period: Int64, maximumLead: Int64? = nil, retention: Int64? = nil,
+        runID: OwnerID? = nil
+    ) {
         self.name = name
         self.instant = instant
         self.period = period
         self.maximumLead = maximumLead ?? period
+        self.retention = retention ?? Self.retention(period: period)
         self.runID = runID
     }
-
-    package var retention: Int64 { Self.retention(period: period) }
 
     /// Records are kept for at least two months, because a scheduler that passes its own instants may fire monthly.
     static func retention(period: Int64) -> Int64 { max(2 * period, 62 * 86_400_000) }

@@ -35,12 +35,27 @@ extension RedisLocks {
         private enum Kind: Hashable {
             case every(Duration)
             case calendar(Days, hour: Int, minute: Int, Zone)
+            case cron(String, Zone)
         }
 
         private let kind: Kind
 
         /// Runs the job at each multiple of a period from 1 s to 366 days, counted from 1970 in UTC.
         public static func every(_ period: Duration) -> JobSchedule { JobSchedule(kind: .every(period)) }
+
+        /// Runs the job at the local times of a crontab line, in a zone such as `"Europe/Berlin"`.
+        ///
+        /// ```swift
+        /// show(RedisLocks.JobSchedule.cron("30 2 * * mon-fri", in: "Europe/Berlin"))
+        /// ```
+        ///
+        /// The line has five fields, which are the minute, hour, day of month, month and day of week, or it is a
+        /// shorthand such as `@daily`. If the minute or the hour begins with `*`, the job follows the clock: it does
+        /// not run at a time that is skipped, and runs twice at a time that is repeated. See
+        /// `docs/primitives.md#cron-lines`.
+        public static func cron(_ line: String, in zone: String) -> JobSchedule {
+            JobSchedule(kind: .cron(line, .named(zone)))
+        }
 
         /// Runs the job every day at a local time, in a zone such as `"Europe/Berlin"`.
         @_disfavoredOverload
@@ -99,11 +114,36 @@ extension RedisLocks {
             case .calendar(let days, let hour, let minute, let zone):
                 let (name, offset) = try Self.read(zone, ofJob: job)
                 let (fields, includes) = Self.pattern(of: days)
-                let time: Int64 = Int64(hour * 3600 + minute * 60)
                 return Timetable(
-                    kind: .local(.init(includes: includes, time: time, offset: offset)),
+                    kind: .local(LocalTimes(includes: includes, hours: [hour], minutes: [minute], offset: offset)),
                     description: "\(minute) \(hour) \(fields) in \(name)")
+            case .cron(let text, let zone): return try Self.timetable(ofLine: text, in: zone, ofJob: job)
             }
+        }
+
+        private static func timetable(ofLine text: String, in zone: Zone, ofJob job: String) throws(LockError)
+            -> Timetable
+        {
+            let line: CronLine
+            do {
+                line = try CronLine(text)
+            } catch {
+                throw Self.error(error.reason, ofJob: job)
+            }
+            let (name, offset) = try read(zone, ofJob: job)
+            var times: LocalTimes = LocalTimes(
+                months: line.months.values, includes: line.includesDay, hours: line.hours.values,
+                minutes: line.minutes.values, offset: offset)
+            guard times.isRecurring else {
+                throw error(
+                    "the day of month \(line.days), which never comes in the month \(line.months); change one of them",
+                    ofJob: job)
+            }
+            times.followsClock = line.followsClock
+            guard times.isRecurring else {
+                throw error("the hour \(line.hours), which the clocks skip on all of its days; change it", ofJob: job)
+            }
+            return Timetable(kind: .local(times), description: "\(line) in \(name)")
         }
 
         private static let week: [Locale.Weekday] = [

@@ -1,32 +1,5 @@
 /// The occurrences of a valid schedule. Instants are in ms since 1970.
 package struct Timetable: Sendable, CustomStringConvertible {
-    /// Local times on certain days.
-    struct LocalTimes: Sendable {
-        let includes: @Sendable (CivilDate) -> Bool
-        /// In seconds after midnight.
-        let time: Int64
-        /// The zone's offset from UTC at a time, both in seconds.
-        let offset: @Sendable (Int64) -> Int64
-
-        func instant(after earliest: Int64) -> Int64 {
-            // An offset can exceed a day, and a skipped time is moved by up to another.
-            var day: Int64 = earliest.dividedRoundingDown(by: CivilDate.seconds) - 2
-            while true {
-                defer { day += 1 }
-                guard includes(CivilDate(number: day)) else { continue }
-                let instant: Int64 = instant(ofLocalTime: day * CivilDate.seconds + time)
-                if instant > earliest { return instant }
-            }
-        }
-
-        /// A repeated time is its first instant. A skipped time is read with the offset from before the change.
-        private func instant(ofLocalTime local: Int64) -> Int64 {
-            let before: Int64 = offset(local - CivilDate.seconds)
-            let after: Int64 = offset(local + CivilDate.seconds)
-            return local - ([before, after].first { offset(local - $0) == $0 } ?? before)
-        }
-    }
-
     enum Kind: Sendable {
         case every(milliseconds: Int64)
         case local(LocalTimes)
@@ -40,6 +13,14 @@ package struct Timetable: Sendable, CustomStringConvertible {
     package let description: String
 
     var period: Duration? { if case .every(let period) = kind { .milliseconds(period) } else { nil } }
+
+    /// How long the job's records are kept, in ms.
+    package var retention: Int64 {
+        switch kind {
+        case .every(let period): Occurrence.retention(period: period)
+        case .local(let times): Occurrence.retention(period: times.longestGap * 1000)
+        }
+    }
 
     /// Returns the first occurrence after `time`.
     package func instant(after time: Int64) -> Int64 {
@@ -57,7 +38,12 @@ package struct Timetable: Sendable, CustomStringConvertible {
             let further: Int64 = (end - 1 - first) / period
             return (first...first + further * period, Int(further) + 1)
         }
-        let all: [Int64] = Array(sequence(first: first, next: instant(after:)).prefix { $0 < end })
-        return (first...all[all.count - 1], all.count)
+        var last: Int64 = first
+        var count: Int = 0
+        for next in sequence(first: first, next: instant(after:)).lazy.prefix(while: { $0 < end }) {
+            last = next
+            count += 1
+        }
+        return (first...last, count)
     }
 }

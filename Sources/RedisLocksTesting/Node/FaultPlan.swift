@@ -133,7 +133,8 @@ extension NodeRequest {
         case .extend(let names, _, _, _), .release(let names, _, _), .propose(_, let names): names
         case .inspect(let name, _), .look(let name), .breakLock(let name), .raise(let name, _): [name]
         case .readOwner(let name), .account(let name, _, _): [name]
-        case .readQueue(let name, _), .readHolder(let name, _), .lastRun(let name, _), .lastAttempt(let name, _): [name]
+        case .readQueue(let name, _), .readHolder(let name, _), .lastRun(let name, _), .lastAttempt(let name, _, _):
+            [name]
         case .occurrence(let occurrence): [occurrence.name]
         case .align(let names, _, _): names
         case .findTokens, .initialize, .ping, .checkReplicas, .scan: []

@@ -46,8 +46,8 @@ extension InMemoryRedis {
                 } ?? .free)
         case .lastRun(let name, let occurrence):
             .reply(.lastRun(try lastRun(of: name, forgetting: occurrence, at: now)))
-        case .lastAttempt(let name, let attempt):
-            .reply(.lastAttempt(try lastAttempt(of: name, writing: attempt, at: now)))
+        case .lastAttempt(let name, let attempt, let retention):
+            .reply(.lastAttempt(try lastAttempt(of: name, writing: attempt, keeping: retention, at: now)))
         case .account(let name, let account, let retention):
             .reply(.account(try self.account(of: name, writing: account, keeping: retention, at: now)))
         case .scan(let prefix):

@@ -91,12 +91,12 @@ extension InMemoryRedis {
         }
     }
 
-    mutating func lastAttempt(of name: LockName, writing attempt: RunAttempt?, at now: WallTime) throws(ScriptError)
-        -> RunAttempt?
-    {
+    mutating func lastAttempt(
+        of name: LockName, writing attempt: RunAttempt?, keeping retention: Int64, at now: WallTime
+    ) throws(ScriptError) -> RunAttempt? {
         let key = Array(Keyspace.attemptKey(of: name).utf8)
         guard let attempt else { return try get(key, at: now).flatMap(RunAttempt.init) }
-        set(key, Array(attempt.record.utf8), expiringIn: attempt.retention, at: now)
+        set(key, Array(attempt.record.utf8), expiringIn: retention, at: now)
         return nil
     }
 

@@ -91,6 +91,53 @@ struct JobAccountTests {
         }
     }
 
+    @Test("The records of a quarterly job outlast its gap, so a missed quarter is reported")
+    func quarterly() async throws {
+        try await ServiceBed.with { bed, test in
+            let old = try process(test, schedule: .cron("0 0 1 */3 *", in: "UTC"))
+            await bed.advance(by: .seconds(1))
+            await old.group.triggerGracefulShutdown()
+            await bed.advance(by: .seconds(100 * 86_400))
+            let status = try await bed.locks.status(of: "job")
+            #expect(status.lastRun?.occurrence == Self.start && status.lastAttempt?.result == .succeeded)
+            let new = try process(test, schedule: .cron("0 0 1 */3 *", in: "UTC"))
+            await bed.advance(by: .seconds(1))
+            #expect(test.reported == [90 * 1440] && new.failing == 1)
+        }
+    }
+
+    @Test("The alarm of a yearly job stays off when the record of a repetition by hand has expired")
+    func expiredRepetition() async throws {
+        try await ServiceBed.with { bed, test in
+            let old = try process(test, .untilDone, schedule: .cron("@yearly", in: "UTC")) { _ in
+                throw ServiceBed.Trouble()
+            }
+            await bed.advance(by: .seconds(130))
+            #expect(old.failing == 1)
+            try await bed.locks.runOnce("job", occurrence: Self.start) { _ in }
+            await bed.advance(by: .seconds(31))
+            await old.group.triggerGracefulShutdown()
+            await bed.advance(by: .seconds(100 * 86_400))
+            let new = try process(test, .untilDone, schedule: .cron("@yearly", in: "UTC"))
+            await bed.advance(by: .seconds(1))
+            #expect(new.failing == 0 && test.reported == [0])
+        }
+    }
+
+    @Test("A switch from a daily schedule to the same cron line repeats no run, and gets no warning")
+    func switchToCron() async throws {
+        try await ServiceBed.with { bed, test in
+            let old = try process(test, schedule: .daily(hour: 0, in: "UTC"))
+            await bed.advance(by: .seconds(1))
+            let new = try process(test, schedule: .cron("@daily", in: "UTC"))
+            await bed.advance(by: .seconds(1))
+            await old.group.triggerGracefulShutdown()
+            await bed.advance(by: .seconds(86_400))
+            #expect(test.started == [0, 1440] && test.logged("have changed") + test.logged("skipped") == 0)
+            #expect(new.failing == 0)
+        }
+    }
+
     @Test("A repetition by hand ends the alarm of a failed run, and raises none", arguments: guarantees)
     func repetition(guarantee: RunGuarantee) async throws {
         try await ServiceBed.with { bed, test in

@@ -87,7 +87,8 @@ struct JobAuditor {
             case .succeeded:
                 isFailing = false
                 // The attempt of a repetition by hand may expire long before the account does.
-                if records.account?.outcome == .failed, records.isAccountCurrent {
+                if records.account?.outcome != .succeeded, records.isAccountCurrent {
+                    isPending = true
                     review.settlement = records.account
                     review.settlement?.outcome = .succeeded
                 }

@@ -19,13 +19,17 @@ struct CronField: Sendable, CustomStringConvertible {
         var names: [String] = []
         /// Whether the last value is the same as the first, as Sunday is both 0 and 7.
         var endsAtStart: Bool = false
+
+        var count: Int { range.count - (endsAtStart ? 1 : 0) }
     }
 
     /// In ascending order. Sunday is 0.
     let values: [Int]
     /// Like cron, this goes by the first character, so it also holds for `*/2`.
     let isWildcard: Bool
-    let description: String
+    let isComplete: Bool
+
+    var description: String { isComplete ? "*" : values.map(String.init).joined(separator: ",") }
 
     init(_ typed: Substring, _ kind: Kind) throws(CronLine.Failure) {
         let text: String = String(typed.lowercased().map { $0 == "?" ? "*" : $0 })
@@ -40,15 +44,15 @@ struct CronField: Sendable, CustomStringConvertible {
         if kind.endsAtStart, found.remove(kind.range.upperBound) != nil { found.insert(kind.range.lowerBound) }
         values = found.sorted()
         isWildcard = text.hasPrefix("*")
-        description = isWildcard ? text : values.map(String.init).joined(separator: ",")
+        isComplete = values.count == kind.count
     }
 
     private static func values(of item: Substring, _ kind: Kind) throws(CronLine.Failure) -> StrideThrough<Int> {
         let parts: [Substring] = item.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         let range: ClosedRange<Int> = try range(parts[0], hasStep: parts.count == 2, kind)
         // Cron would take `*/90` for every hour, which nobody means by it.
-        guard let step = parts.count == 2 ? number(parts[1]) : 1, (1...kind.range.count).contains(step) else {
-            throw CronLine.Failure(reason: "use a step from 1 to \(kind.range.count), or `.every` for a fixed period")
+        guard let step = parts.count == 2 ? number(parts[1]) : 1, (1...kind.count).contains(step) else {
+            throw CronLine.Failure(reason: "use a step from 1 to \(kind.count), or `.every` for a fixed period")
         }
         return stride(from: range.lowerBound, through: range.upperBound, by: step)
     }

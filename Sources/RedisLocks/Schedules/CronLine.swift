@@ -26,15 +26,23 @@ struct CronLine: Sendable, CustomStringConvertible {
         weekdays = try CronField(fields[4], .weekday)
     }
 
-    /// The usual spellings of a schedule have the same description, which is also that of `.daily` and its kin.
-    var description: String { [minutes, hours, days, months, weekdays].map(\.description).joined(separator: " ") }
+    /// The same for each spelling of a schedule, and for its form with `.daily`, `.weekly` or `.monthly`. It leaves out
+    /// `followsClock`, because an account's next occurrence reveals where that matters.
+    var description: String {
+        switch (needsBothDays, days.isComplete || weekdays.isComplete) {
+        case (false, true): "\(minutes) \(hours) * \(months) *"
+        case (true, false): "\(minutes) \(hours) \(days) \(months) &\(weekdays)"
+        default: "\(minutes) \(hours) \(days) \(months) \(weekdays)"
+        }
+    }
 
     var followsClock: Bool { minutes.isWildcard || hours.isWildcard }
+    private var needsBothDays: Bool { days.isWildcard || weekdays.isWildcard }
 
-    /// Whether the two fields of days admit the date, whatever its month.
+    /// Whether the two day fields admit the date, whatever its month.
     func includesDay(_ date: CivilDate) -> Bool {
         let matches: [Bool] = [days.values.contains(date.day), weekdays.values.contains(date.weekday)]
-        return days.isWildcard || weekdays.isWildcard ? !matches.contains(false) : matches.contains(true)
+        return needsBothDays ? !matches.contains(false) : matches.contains(true)
     }
 
     private static func fields(of text: String) throws(Failure) -> [Substring] {
@@ -46,7 +54,8 @@ struct CronLine: Sendable, CustomStringConvertible {
             guard fields.count == 1, let line = shorthands.first(where: { $0.key == first.lowercased() })?.value else {
                 let subject: String = fields.count == 1 ? "the shorthand" : "more text after"
                 let known: String = shorthands.map(\.key).joined(separator: ", ")
-                throw Failure(reason: "\(subject) \(LockName.quoted(String(first))); use just one of \(known)")
+                throw Failure(
+                    reason: "\(subject) \(LockName.quoted(String(first))); use `.every`, or just one of \(known)")
             }
             return line.split(separator: " ")
         }
@@ -55,7 +64,8 @@ struct CronLine: Sendable, CustomStringConvertible {
             throw Failure(
                 reason:
                     "a cron line of \(fields.count) field\(fields.count == 1 ? "" : "s"); write the minute, hour, "
-                    + "day of month, month and day of week, without seconds, a year, a time zone or a command")
+                    + "day of month, month and day of week, with no seconds, year, comment or command, and pass the "
+                    + "time zone as `in:`")
         }
         return fields
     }

@@ -56,7 +56,10 @@ struct CronTests {
                 .daily(hour: 2, minute: 30, in: "Europe/Berlin"),
                 ["30 2 * * *", "\t30  02\t* * ?\r\n", "\u{FEFF}'30\u{A0}2 ? * *'"]
             ),
-            (.daily(hour: 0, in: "Europe/Berlin"), ["@daily", "@MIDNIGHT\n", "\"00 00 * * *\""]),
+            (
+                .daily(hour: 0, in: "Europe/Berlin"),
+                ["@daily", "0 */24 */1 1-12 0-6", "0 0 5 * mon-sun", "@MIDNIGHT\n", "\"00 00 * * *\""]
+            ),
             (
                 .weekly(on: .sunday, hour: 0, in: "Europe/Berlin"),
                 ["@weekly", "0 0 * * 7", "0 0 ? * Sun", "0 0 * * SUNDAY,0"]
@@ -70,6 +73,14 @@ struct CronTests {
             #expect(cron.description == calendar.description)
             #expect(try instants(cron, after: "2027-03-01T00:00", count: 250) == expected)
         }
+    }
+
+    @Test("Schedules with other dates have other descriptions")
+    func descriptions() throws {
+        let lines = [
+            "0 0 */2 * 1", "0 0 1-31/2 * 1", "0 0 */2 * *", "0 0 * * 1", "0 0 * 1 *", "0 0 1 * *", "1 0 * * *",
+        ]
+        #expect(Set(try lines.map { try timetable($0).description }).count == lines.count)
     }
 
     @Test(

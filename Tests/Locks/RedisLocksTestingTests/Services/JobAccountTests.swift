@@ -106,21 +106,23 @@ struct JobAccountTests {
         }
     }
 
-    @Test("The alarm of a yearly job stays off when the record of a repetition by hand has expired")
-    func expiredRepetition() async throws {
+    @Test(
+        "The alarm of a yearly job stays off when the record of a repetition by hand has expired", arguments: [1, 130])
+    func expiredRepetition(after seconds: Int) async throws {
         try await ServiceBed.with { bed, test in
             let old = try process(test, .untilDone, schedule: .cron("@yearly", in: "UTC")) { _ in
                 throw ServiceBed.Trouble()
             }
-            await bed.advance(by: .seconds(130))
-            #expect(old.failing == 1)
+            await bed.advance(by: .seconds(seconds))
             try await bed.locks.runOnce("job", occurrence: Self.start) { _ in }
-            await bed.advance(by: .seconds(31))
+            // The first attempt to enter the success into the account finds the lock taken.
+            bed.hold("job", for: .seconds(140))
+            await bed.advance(by: .seconds(200))
             await old.group.triggerGracefulShutdown()
             await bed.advance(by: .seconds(100 * 86_400))
             let new = try process(test, .untilDone, schedule: .cron("@yearly", in: "UTC"))
             await bed.advance(by: .seconds(1))
-            #expect(new.failing == 0 && test.reported == [0])
+            #expect(new.failing == 0 && test.reported == (seconds > 120 ? [0] : []))
         }
     }
 

@@ -10,7 +10,7 @@ import ServiceLifecycle
 @main
 struct App {
     static func main() async {
-        let logger: Logger = Logger(label: "starter")
+        let logger = Logger(label: "starter")
         do {
             try await serve(Environment(), logger: logger)
         } catch {
@@ -27,27 +27,27 @@ struct App {
         if let url = variables["REDIS_URL"] {
             providers.append(EnvironmentVariablesProvider(environmentVariables: ["REDISLOCK_NODES": url]))
         }
-        let settings: RedisLocks.Settings = try await .init(reader: ConfigReader(providers: providers))
+        let settings = try await RedisLocks.Settings(reader: ConfigReader(providers: providers))
         return try RedisLocks(settings.nodes, configuration: settings.configuration, logger: logger)
     }
 
     static func serve(_ environment: Environment, logger: Logger) async throws {
-        let store: PostgreSQLReservationStore = try .init(url: environment.require("DATABASE_URL"))
+        let store = try PostgreSQLReservationStore(url: environment.require("DATABASE_URL"))
         try await store.migrate()
-        let shop: Shop = try await Shop(
+        let shop = try await Shop(
             locks: makeLocks(logger: logger),
             reservations: ReservationService(store: store, logger: logger),
             documents: Documents(path: environment.get("DOCUMENTS_PATH") ?? "starter.sqlite"))
         try await shop.stock()
 
-        let host: String = environment.get("BIND_ADDRESS") ?? "127.0.0.1"
-        let port: Int = try environment.get("PORT") == nil ? 8080 : environment.require("PORT", as: Int.self)
-        let server: some Service = Application(
+        let host = environment.get("BIND_ADDRESS") ?? "127.0.0.1"
+        let port = try environment.get("PORT") == nil ? 8080 : environment.require("PORT", as: Int.self)
+        let server = Application(
             router: makeRouter(shop), configuration: .init(address: .hostname(host, port: port)), logger: logger)
-        let reports: some Service = try shop.nightlyReports {
+        let reports = try shop.nightlyReports {
             logger.info("Nightly report", metadata: ["report": "\($0)"])
         }
-        let receipts: some Service = try shop.followSales {
+        let receipts = try shop.followSales {
             logger.info("Send a receipt", metadata: ["reservation": "\($0.id)"])
         }
 

@@ -6,7 +6,7 @@ struct Documents: Sendable {
     private let database: DatabaseQueue
 
     init(path: String) throws {
-        var configuration: Configuration = Configuration()
+        var configuration = Configuration()
         configuration.busyMode = .timeout(5)
         database = try DatabaseQueue(path: path, configuration: configuration)
         try database.write {
@@ -29,7 +29,7 @@ struct Documents: Sendable {
                     ON CONFLICT (name) DO UPDATE SET text = \(text), fence = \(token) WHERE fence <= \(token)
                     """)
             if db.changesCount == 1 { return }
-            let seen: Int64? = try .fetchOne(db, sql: "SELECT fence FROM document WHERE name = ?", arguments: [name])
+            let seen = try Int64.fetchOne(db, sql: "SELECT fence FROM document WHERE name = ?", arguments: [name])
             throw StaleFence(token: token, seen: seen)
         }
     }

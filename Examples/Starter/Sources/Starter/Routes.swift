@@ -14,23 +14,23 @@ struct Payment: Decodable {
 }
 
 func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
-    let router: Router<BasicRequestContext> = Router()
+    let router = Router()
     router.add(middleware: ErrorMiddleware())
 
     // In your server, take the buyer from your authentication, and not from the body.
     router.post("holds") { request, context in
-        let body: HoldRequest = try await request.decode(as: HoldRequest.self, context: context)
-        let cart: [Line] = [Line(Shop.ticket, quantity: body.quantity)]
-        let hold: Reservation = try await shop.reservations.reserve(cart, for: body.buyer, key: body.key)
+        let body = try await request.decode(as: HoldRequest.self, context: context)
+        let cart = [Line(Shop.ticket, quantity: body.quantity)]
+        let hold = try await shop.reservations.reserve(cart, for: body.buyer, key: body.key)
         return try context.responseEncoder.encode(hold, from: request, context: context)
     }
 
     // In your server, let only your backend call this route. A provider's webhook needs 200 for every verdict.
     router.post("holds/:id/confirm") { request, context in
-        guard let id: ReservationID = ReservationID(try context.parameters.require("id")) else {
+        guard let id = ReservationID(try context.parameters.require("id")) else {
             throw HTTPError(.notFound, message: "This is not the id of a reservation.")
         }
-        let body: Payment = try await request.decode(as: Payment.self, context: context)
+        let body = try await request.decode(as: Payment.self, context: context)
         switch try await shop.reservations.applyPayment(body.payment, to: id, for: body.buyer) {
         case .sold(let sale): return try context.responseEncoder.encode(sale, from: request, context: context)
         case .returned: return Response(status: .ok)
@@ -45,7 +45,7 @@ func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
     }
 
     router.get("stock") { request, context in
-        let totals: [ItemTotals] = try await shop.reservations.inventory.totals(prefix: "")
+        let totals = try await shop.reservations.inventory.totals(prefix: "")
         return try context.responseEncoder.encode(totals, from: request, context: context)
     }
 
@@ -61,7 +61,7 @@ struct ErrorMiddleware: RouterMiddleware {
         do {
             return try await next(request, context)
         } catch let error as ReservationError {
-            var response: HTTPError = HTTPError(.init(code: error.httpStatus), message: error.sentence(in: "en"))
+            var response = HTTPError(.init(code: error.httpStatus), message: error.sentence(in: "en"))
             response.headers[.retryAfter] = error.retryAfter.map { "\(Int(($0 / .seconds(1)).rounded(.up)))" }
             throw response
         } catch let error as LockError where error.isRetryable {

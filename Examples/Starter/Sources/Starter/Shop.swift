@@ -3,7 +3,7 @@ import Reservations
 import ServiceLifecycle
 
 struct Shop: Sendable {
-    static let ticket: Bucket = .counted("ticket")
+    static let ticket = Bucket.counted("ticket")
 
     let locks: RedisLocks
     let reservations: ReservationService
@@ -18,8 +18,8 @@ struct Shop: Sendable {
     /// Reads from one database and writes to another. The fence keeps an older report from overwriting a newer one.
     func updateReport() async throws -> String {
         try await locks.withFence("report") { token in
-            let sold: Int = try await reservations.allBuckets(of: Self.ticket.item).first?.sold ?? 0
-            let report: String = "Tickets sold: \(sold)"
+            let sold = try await reservations.allBuckets(of: Self.ticket.item).first?.sold ?? 0
+            let report = "Tickets sold: \(sold)"
             try await documents.save(report, as: "report", token: token)
             return report
         }

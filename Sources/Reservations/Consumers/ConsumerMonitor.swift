@@ -14,6 +14,7 @@ struct ConsumerMonitor {
         let bookmark: String
         /// No event lies between the bookmark and this one. Without it, each look would read a large import again.
         var scanned: String
+        var waitingSince: ContinuousClock.Instant?
         var nextWarning: ContinuousClock.Instant?
     }
 
@@ -35,7 +36,7 @@ struct ConsumerMonitor {
     }
 
     mutating func run() async {
-        defer { reporter.lag.record(0) }
+        defer { reporter.record(lag: 0, stall: 0) }
         repeat {
             do {
                 try await look()
@@ -55,12 +56,16 @@ struct ConsumerMonitor {
         let page: EventPage = try await keeper.feed.poll(after: watch.scanned, limit: 1, wait: .zero)
         guard let event = page.events.first else {
             watch = Watch(bookmark: position.bookmark, scanned: page.bookmark)
-            return reporter.lag.record(0)
+            return reporter.record(lag: 0, stall: 0)
         }
-        reporter.lag.record(max(Double(clock.wallTime) / 1_000 - event.at.timeIntervalSince1970, 0))
+        let since: ContinuousClock.Instant = watch.waitingSince ?? clock.now
+        watch.waitingSince = since
+        reporter.record(
+            lag: max(Double(clock.wallTime) / 1_000 - event.at.timeIntervalSince1970, 0),
+            stall: (clock.now - since) / .seconds(1))
         watch.scanned = Bookmark(cursor: event.cursor - 1).text
         // The event's own time would also count a backlog that moves, or an open transaction before it.
-        let due: ContinuousClock.Instant = watch.nextWarning ?? clock.now + Self.stallTime
+        let due: ContinuousClock.Instant = watch.nextWarning ?? since + Self.stallTime
         watch.nextWarning = due
         guard clock.now >= due else { return }
         watch.nextWarning = clock.now + Self.warningInterval

@@ -10,7 +10,8 @@ final class ConsumerReporter: Sendable {
 
     private static let storeWarningInterval: Duration = .seconds(10)
 
-    let lag: Gauge
+    private let lag: Gauge
+    private let stall: Gauge
     private let failures: Counter
     private let keeper: BookmarkKeeper
     private let lastStoreWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
@@ -20,7 +21,14 @@ final class ConsumerReporter: Sendable {
     init(_ keeper: BookmarkKeeper) {
         self.keeper = keeper
         lag = Gauge(label: "reservations_consumer_lag_seconds", dimensions: [("consumer", keeper.name)])
+        stall = Gauge(label: "reservations_consumer_stall_seconds", dimensions: [("consumer", keeper.name)])
         failures = Counter(label: "reservations_consumer_failures_total", dimensions: [("consumer", keeper.name)])
+    }
+
+    /// Both are in seconds. A backlog that moves has a lag, but no stall.
+    func record(lag: Double, stall: Double) {
+        self.lag.record(lag)
+        self.stall.record(stall)
     }
 
     func storeFailed(_ error: ReservationError) {

@@ -23,6 +23,7 @@ final class ConsumerFleet: Sendable {
         let metrics = TestMetrics()
 
         var lag: Double? { metrics.recorders.first { $0.label == "reservations_consumer_lag_seconds" }?.lastValue }
+        var stall: Double? { metrics.recorders.first { $0.label == "reservations_consumer_stall_seconds" }?.lastValue }
 
         var warnings: [InMemoryLogHandler.Entry] { log.entries.filter { $0.level == .warning } }
 

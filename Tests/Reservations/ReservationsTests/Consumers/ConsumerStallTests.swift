@@ -72,6 +72,19 @@ struct ConsumerStallTests {
             await bed.advance(by: .seconds(120))
             #expect(all.map(\.attempts.value).reduce(0, +) - before == 4)
             #expect(all.allSatisfy { $0.warnings(with: "is stalled at").count == 4 && $0.lag ?? 0 > 235 })
+            #expect(all.allSatisfy { $0.stall ?? 0 > 230 })
+        }
+    }
+
+    @Test("A backlog that moves has a growing lag, but no stall")
+    func backlog() async throws {
+        try await ConsumerFleet.with { fleet, bed in
+            for number in 0..<40 { try await fleet.hold("buyer-\(number)") }
+            let only = try await fleet.start { _ in try await ConsumerFleet.work(for: 2, on: bed) }
+            await bed.advance(by: .seconds(60))
+            #expect(only.lag ?? 0 > 55 && only.stall ?? .infinity < 10)
+            await bed.advance(by: .seconds(60))
+            #expect(only.lag == 0 && only.stall == 0)
         }
     }
 

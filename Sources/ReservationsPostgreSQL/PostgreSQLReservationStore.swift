@@ -20,7 +20,7 @@ import ServiceLifecycle
 /// its commit.
 ///
 /// The schema itself refuses to oversell, to sell a seat twice, to resolve a reservation twice or to change the ledger,
-/// whichever program writes to it. See `docs/stores.md#postgresql` for rights, poolers and standbys.
+/// whichever program writes to it. See `docs/operating/stores.md#postgresql` for rights, poolers and standbys.
 public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// The schema, connection pool and timeouts of a PostgreSQL store.
     ///
@@ -219,7 +219,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// schema.
     ///
     /// A user who only uses the store needs `USAGE` on the schema and rights on its tables, because the functions run
-    /// with the caller's rights. See `docs/stores.md#rights` and `docs/stores.md#upgrades`.
+    /// with the caller's rights. See `docs/operating/stores.md#rights` and `docs/operating/stores.md#upgrades`.
     ///
     /// - Throws: `StoreError.Code.busy` if other transactions are still in the way after
     ///   ``Configuration/migrationTimeout``. The message names them, and nothing has been changed.
@@ -277,7 +277,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
 
     /// Returns one SQL statement that creates the schema or brings it up to date, for a migration tool of your own.
     ///
-    /// The statement is idempotent, and has the same result as ``migrate()``. See `docs/own-database.md#your-own-migrations`.
+    /// The statement is idempotent, and has the same result as ``migrate()``. See `docs/reference/own-database.md#your-own-migrations`.
     ///
     /// - Parameter schema: the name of the schema, as in ``Configuration/schema``.
     /// - Returns: the text of the statement.

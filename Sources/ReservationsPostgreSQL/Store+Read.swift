@@ -149,7 +149,7 @@ extension PostgreSQLReservationStore {
     /// Checks buckets, reservations and the ledger in one read-only snapshot, within ``Configuration/auditTimeout``.
     /// See `ReservationStore.audit(grace:)`.
     ///
-    /// Do not run an audit on the primary during a sale: see `docs/stores.md#during-a-sale`.
+    /// Do not run an audit on the primary during a sale: see `docs/operating/stores.md#during-a-sale`.
     public func audit(grace: Duration) async throws(StoreError) -> AuditReport {
         let timeout = configuration.auditTimeout
         let client = client

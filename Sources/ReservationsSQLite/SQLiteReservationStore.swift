@@ -35,7 +35,7 @@ import ServiceLifecycle
 ///
 /// The guarantees also hold against other programs that write to the file. Constraints and triggers refuse an oversell,
 /// negative stock, a seat that is sold twice, a reservation that is resolved twice, and any change to the ledger.
-/// See `docs/stores.md#sqlite` for backups and limits.
+/// See `docs/operating/stores.md#sqlite` for backups and limits.
 public final class SQLiteReservationStore: ReservationStore, Service {
     /// The timeouts, concurrency limits and clock of a SQLite store.
     ///
@@ -137,7 +137,7 @@ public final class SQLiteReservationStore: ReservationStore, Service {
     /// Writes a consistent snapshot of the whole database to a new file.
     ///
     /// Sales can continue during the backup. The copy includes any tables of your own, and gets the same permissions as
-    /// the store's file. It appears at `path` only when it is complete. See `docs/stores.md#backups`.
+    /// the store's file. It appears at `path` only when it is complete. See `docs/operating/stores.md#backups`.
     ///
     /// - Parameter path: The path of the file to create. The method never overwrites a file.
     /// - Throws: `StoreError.Code.misconfigured` if `path` is invalid or cannot be written, or if it already exists, by
@@ -153,7 +153,7 @@ public final class SQLiteReservationStore: ReservationStore, Service {
     /// The method checks the backup's integrity, and then copies it in one transaction. You can call it right after a
     /// crash, but not while any process has the store open.
     ///
-    /// Everything that was sold since the backup is forgotten, and is for sale again. See `docs/stores.md#backups`.
+    /// Everything that was sold since the backup is forgotten, and is for sale again. See `docs/operating/stores.md#backups`.
     ///
     /// - Parameters:
     ///   - path: The path of the database to replace. If the file does not exist, the method creates it.
@@ -174,7 +174,7 @@ public final class SQLiteReservationStore: ReservationStore, Service {
     ///
     /// Call this method at every start. Any number of processes may call it at once. If the schema is up to date, the
     /// method only reads. Otherwise, it waits for other writers, and logs them to ``Configuration/logger``.
-    /// See `docs/stores.md#upgrades`.
+    /// See `docs/operating/stores.md#upgrades`.
     ///
     /// - Throws: `StoreError.Code.misconfigured` if the file has a newer schema that this library cannot use, a schema
     ///   from before the first release, or other tables with names that the store needs. `StoreError.Code.busy` if

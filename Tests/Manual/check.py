@@ -48,17 +48,26 @@ def follow(link, page):
         return f"{link}: no such file in the repository"
     if anchor and anchor not in anchors(target):
         return f"{link}: no such heading"
+    if target.suffix == ".md" and target.resolve().is_relative_to(Path("Sources").resolve()):
+        return f"{link}: prose for readers belongs in docs"
     return None
+
+
+def other_texts() -> list[Path]:
+    folders = [Path(name) for name in ("Sources", "Examples/Sources", "Examples/Starter", "Benchmarks/Sources", "docs")]
+    suffixes = (".swift", ".sql", ".lua", ".json", ".yml")
+    found = [path for folder in folders for suffix in suffixes for path in files(folder, suffix)]
+    return [*found, *files(Path("Sources"), ".md")]
 
 
 def links():
     for page in files(Path(), ".md"):
         for link in re.finditer(r"\]\((?!\w+:)([^)\s]+)", prose(page)):
             yield place(page, link), follow(link[1], page)
-    # Paths in documentation comments are relative to the repository's root.
-    for source in [*files(Path("Sources"), ".swift"), *files(Path("Sources"), ".md")]:
-        for link in re.finditer(r"`(docs/[^`]+)`", source.read_text(encoding="utf-8")):
-            yield place(source, link), follow(link[1], Path("README.md"))
+    # Paths in comments, errors and help texts are relative to the repository's root.
+    for source in other_texts():
+        for link in re.finditer(r"(?<![\w./])docs/[\w/-]+\.\w+(#[\w-]+)?", source.read_text(encoding="utf-8")):
+            yield place(source, link), follow(link[0], Path("README.md"))
 
 
 def run(*command):

@@ -33,7 +33,7 @@ extension RedisLocks {
         ///
         /// **Set the same value in all processes.** It determines how long a node that may have lost data grants no
         /// locks (see ``restartGuard-swift.property`` and ``failoverGuard-swift.property``). Lower it to shorten that
-        /// time. Before you raise it, read `docs/locks.md#long-steps`.
+        /// time. Before you raise it, read `docs/reference/locks-in-detail.md#long-steps`.
         public var maximumTTL: Duration = .seconds(60)
 
         /// The text with which all keys and channels of this client begin, for a shared or sharded server.
@@ -44,7 +44,7 @@ extension RedisLocks {
         /// ```
         ///
         /// The default is empty. You pass and receive names without the prefix. Each prefix has its own locks, fencing
-        /// tokens and guard records, so read `docs/upgrading.md#adopting-a-key-prefix` before you change it. On one
+        /// tokens and guard records, so read `docs/operating/upgrading.md#adopting-a-key-prefix` before you change it. On one
         /// server, no prefix should begin with another, because the two could then name the same lock.
         ///
         /// A prefix with a hash tag, such as `shop:{locks}:`, puts all keys into one slot, as a sharded database behind
@@ -113,7 +113,7 @@ extension RedisLocks {
         /// `ttl * driftFactor` plus 2 ms. The 2 ms cover the millisecond resolution with which Redis expires keys.
         ///
         /// Raise the factor, in all processes, if the rates of your clocks can differ by more than 1%. chrony slews a
-        /// clock by up to 8.3%, so limit its `maxslewrate` as `docs/redis.md` describes.
+        /// clock by up to 8.3%, so limit its `maxslewrate` as `docs/operating/redis.md` describes.
         public var driftFactor: Double = 0.01
 
         /// The least time that must be left of a lease for the client to give it to you.
@@ -230,14 +230,14 @@ extension RedisLocks {
         ///
         /// Set it to `false` if this client should compete for every release instead. It then neither leaves nor
         /// respects claims, which favours processes near the server, and is expensive in a crowd.
-        /// See `docs/locks.md#waiting`.
+        /// See `docs/reference/waiting.md#claims`.
         public var usesClaims: Bool = true
 
         /// The limits for passing a released lease to the next waiting task of this process, without a request to
         /// Redis.
         ///
         /// By default, the client passes a lease on up to 31 times in a row, and for up to 100 ms. Lower the limits to
-        /// give other processes their turn sooner. See `docs/locks.md#hand-off`.
+        /// give other processes their turn sooner. See `docs/reference/waiting.md#hand-off`.
         public var handOff = HandOff()
 
         /// The limits on passing a lease from task to task within a process, which let other processes get their turn.
@@ -293,10 +293,10 @@ extension RedisLocks {
         /// Whether plain locks that tasks acquire or release at the same moment share one script call.
         ///
         /// The default is `true`, which saves the server work under load. No request waits for a batch to fill, and the
-        /// client never sends batches to a Cluster. See `docs/locks.md#many-locks-at-once`.
+        /// client never sends batches to a Cluster. See `docs/reference/locks-in-detail.md#many-locks-at-once`.
         ///
         /// **Set this to `false` behind a proxy that shards keys.** Before the client sends batches on a connection, it
-        /// checks that one server has all keys, but that check cannot detect every such proxy. See `docs/redis.md`.
+        /// checks that one server has all keys, but that check cannot detect every such proxy. See `docs/operating/redis.md`.
         public var batchesRequests: Bool = true
 
         /// A closure that receives a message when `runOnce` skips an occurrence that is not recorded as having run.

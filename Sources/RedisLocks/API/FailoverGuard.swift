@@ -11,7 +11,7 @@ extension RedisLocks.Configuration {
     /// + ``driftFactor``) + 2 s.
     ///
     /// All processes must use the same mode. You cannot turn the guard on for Redlock, whose servers have no replicas.
-    /// See `docs/failover.md` for the guarantees and what they cost.
+    /// See `docs/operating/failover.md` for the guarantees and what they cost.
     public struct FailoverGuard: Sendable, Hashable {
         enum Mode: Hashable {
             case automatic, pauseOnly, off

@@ -37,12 +37,12 @@ public struct Lease: Sendable {
     /// lock. No two holders of a name get the same token, but holders of different names may. Tokens stay below 2^53
     /// until the year 2255, so they fit in a JSON number.
     ///
-    /// The order of tokens does not depend on clocks as long as the server keeps its data. `docs/guarantees.md`
+    /// The order of tokens does not depend on clocks as long as the server keeps its data. `docs/reference/guarantees.md`
     /// describes what holds if it does not.
     ///
     /// If the lease was handed off inside the process (``RedisLocks/Configuration/handOff-swift.property``), its token
     /// is still unique. But it can be smaller than the token of another process to which Redis has wrongly granted the
-    /// lock in the meantime. See `docs/locks.md#hand-off`.
+    /// lock in the meantime. See `docs/reference/waiting.md#hand-off`.
     public var fencingToken: Int64 { state.token }
 
     /// The instant at which the lease is lost unless it is renewed first.
@@ -207,7 +207,7 @@ public struct Lease: Sendable {
     /// ```
     ///
     /// Stop your work under the lease before you detach it. Nobody renews a detached lock, so you must resume it within
-    /// the time that was ``remaining``. See `docs/locks.md#long-steps` if you need more time.
+    /// the time that was ``remaining``. See `docs/reference/locks-in-detail.md#long-steps` if you need more time.
     ///
     /// This method sends nothing to the servers. Under Redlock, prefer ``detach(wait:)``, which first writes the lease
     /// to the nodes that lack it.

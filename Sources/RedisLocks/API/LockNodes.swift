@@ -11,7 +11,7 @@ import Hiredis
 /// checked when you create the client.
 ///
 /// All processes that lock the same names must list the same servers, in any order. With different lists, two processes
-/// could each get a majority and hold the same lock. To replace a server, see `docs/redis.md`.
+/// could each get a majority and hold the same lock. To replace a server, see `docs/operating/redis.md`.
 public struct LockNodes: Sendable, Hashable {
     /// The address of one Redis master, and whether that server is durable.
     public struct Node: Sendable, Hashable, CustomStringConvertible, CustomReflectable {
@@ -32,7 +32,7 @@ public struct LockNodes: Sendable, Hashable {
         ///   - url: the server's address, as `redis://[[user]:password@]host[:port][/db]` or
         ///     `unix:///path/to/socket[?db=N]`. If you enable the package trait `TLS`, you can write `rediss://` to
         ///     encrypt the connection, and add `?cacert=FILE&cert=FILE&key=FILE` to specify certificates. See
-        ///     `docs/redis.md`.
+        ///     `docs/operating/redis.md`.
         ///   - isDurable: whether the server is durable. All processes must pass the same value for this server.
         public init(_ url: String, isDurable: Bool = false) {
             self.url = url
@@ -85,7 +85,7 @@ public struct LockNodes: Sendable, Hashable {
     /// try await client.connect()
     /// ```
     ///
-    /// By default, the failover guard is on and expects two replicas. See `docs/failover.md`.
+    /// By default, the failover guard is on and expects two replicas. See `docs/operating/failover.md`.
     ///
     /// - Parameter url: a URL of the form `redis+sentinel://[[user]:password@]host[:26379][,host...]/service[/db]`.
     ///   Write `rediss+sentinel://` for TLS. The hosts are the Sentinels, but the credentials are for the master. If
@@ -100,7 +100,7 @@ public struct LockNodes: Sendable, Hashable {
     /// try await client.connect()
     /// ```
     ///
-    /// By default, the failover guard is on and expects two replicas for each master. See `docs/failover.md`.
+    /// By default, the failover guard is on and expects two replicas for each master. See `docs/operating/failover.md`.
     ///
     /// - Parameter url: a URL of the form `redis+cluster://[[user]:password@]host[:port][,host...][/db]` that lists some of
     ///   the Cluster's servers. Write `rediss+cluster://` for TLS. You can also pass the `redis://` or `rediss://` URL
@@ -124,7 +124,7 @@ public struct LockNodes: Sendable, Hashable {
     /// ``RedisLocks/initializeNodes(force:)`` when you set them up.
     ///
     /// This is the Redlock algorithm from "Distributed Locks with Redis" in the Redis documentation, extended with
-    /// fencing tokens. `docs/design.md` describes what this library adds.
+    /// fencing tokens. `docs/reference/design.md` describes what this library adds.
     ///
     /// - Parameter urls: the URLs of 2 to 9 different servers. ``RedisLocks/init(_:configuration:logger:)`` refuses any
     ///   other list.

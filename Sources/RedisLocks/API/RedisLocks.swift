@@ -21,7 +21,7 @@ import ServiceLifecycle
 /// reference to it and to its leases.
 ///
 /// A lock avoids wasted work and makes contenders take turns, but it can expire while its holder is paused. To keep
-/// your data safe in that case, let your store check ``Lease/fencingToken`` with every write. `docs/guarantees.md`
+/// your data safe in that case, let your store check ``Lease/fencingToken`` with every write. `docs/reference/guarantees.md`
 /// lists the guarantees and the assumptions on which they depend.
 ///
 /// After a `fork` without `exec`, the child process must not use its parent's client.
@@ -134,7 +134,7 @@ public final class RedisLocks: Service, Sendable {
     /// probe, take a lock as `docs/deploying.md#readiness` shows.
     ///
     /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable. It also
-    /// accepts and logs a server without an append-only file. `docs/guarantees.md` explains the risk of such a server.
+    /// accepts and logs a server without an append-only file. `docs/reference/guarantees.md` explains the risk of such a server.
     ///
     /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work,
     ///   ``LockError/Code/quorumUnreachable`` if too few nodes or replicas are available, or ``LockError/Code/closed``
@@ -263,7 +263,7 @@ public final class RedisLocks: Service, Sendable {
     /// this method behaves like ``withLock(_:ttl:wait:release:isolation:_:)-(String,_,_,_,_,_)``.
     ///
     /// The method takes all names or none, and holds no name while it waits for another. Two callers therefore cannot
-    /// deadlock, unless their bodies ask for more locks. See `docs/locks.md#several-names-and-locks-inside-locks`.
+    /// deadlock, unless their bodies ask for more locks. See `docs/reference/waiting.md#several-names`.
     ///
     /// - Parameters:
     ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.

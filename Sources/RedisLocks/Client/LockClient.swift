@@ -38,7 +38,7 @@ final class LockClient: Sendable {
             observer.serviceLogger.warning(
                 """
                 The key prefix seems to include a comment, so this process shares no locks with those that have the \
-                prefix alone. Before you change it, read `docs/upgrading.md#adopting-a-key-prefix`
+                prefix alone. Before you change it, read `docs/operating/upgrading.md#adopting-a-key-prefix`
                 """, metadata: ["key_prefix": "\"\(prefix)\""])
         }
     }

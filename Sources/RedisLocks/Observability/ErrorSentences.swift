@@ -202,14 +202,14 @@ extension LockError {
                     + "Redlock, or set `failoverGuard = .unsafeOff` and rely on fencing tokens after a failover. \(reason)"
             } else if deniesKey(reason), !prefix.isEmpty {
                 "The Redis user may not access the keys under `keyPrefix`. Grant it \"~\(prefix)* &\(prefix)*\", as "
-                    + "`docs/redis.md#the-user` describes, or use the prefix that it has been granted. \(reason)"
+                    + "`docs/operating/redis.md#the-user` describes, or use the prefix that it has been granted. \(reason)"
             } else if let name = names.lazy.compactMap({ try? LockName($0) }).first, deniesKey(reason) {
                 "The Redis user may not access a key of the lock \([name.string].quoted). Allow the keys "
-                    + "\(Keyspace.patterns(of: name).quoted), as `docs/redis.md#the-user` describes. If the user is "
+                    + "\(Keyspace.patterns(of: name).quoted), as `docs/operating/redis.md#the-user` describes. If the user is "
                     + "limited to one prefix, set `keyPrefix` to it instead. \(reason)"
             } else if ["NOPERM", "can't run this command", "ACL failure in script"].contains(where: reason.contains) {
                 "The server or its Redis user does not allow a command that locks need; grant the permissions "
-                    + "that `docs/redis.md#the-user` lists. "
+                    + "that `docs/operating/redis.md#the-user` lists. "
                     + reason
             } else {
                 "The server cannot be used as a lock node until a setting is changed: \(reason)"

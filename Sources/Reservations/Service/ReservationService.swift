@@ -654,7 +654,7 @@ public final class ReservationService: Service, Sendable {
     /// The stock counters, the feed and the audit stay intact. References and the reasons that operators gave are not
     /// changed, so keep personal data out of them. If the same id buys again, it starts with fresh limits and
     /// idempotency keys. You can safely repeat the call, which then finds no reservations. See
-    /// `docs/orders.md#erasing-a-buyer` for the traces that remain.
+    /// `docs/reference/orders.md#erasing-a-buyer` for the traces that remain.
     ///
     /// The store must conform to ``OrderStore``. On PostgreSQL, the call needs the rights of the tables' owner.
     /// ``Configuration/timeout`` does not apply to it.
@@ -702,7 +702,7 @@ public final class ReservationService: Service, Sendable {
     ///
     /// The audit only reports, and repairs nothing. It reads the whole store, and ``Configuration/timeout`` does not
     /// apply to it. On PostgreSQL, do not run it on the primary during a sale, because it slows down reservations of
-    /// popular items. See `docs/stores.md`.
+    /// popular items. See `docs/operating/stores.md`.
     ///
     /// - Returns: the findings. ``AuditReport/isClean`` is `true` if there are none.
     /// - Throws: only the common errors that ``ReservationService`` lists.

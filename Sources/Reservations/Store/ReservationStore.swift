@@ -32,7 +32,7 @@ public protocol ReservationStore: Sendable {
     /// Creates the store's schema, or upgrades it to the current version.
     ///
     /// Call this method at every start, before you use the store. Any number of processes may call it at the same time.
-    /// See `docs/stores.md` for details of upgrades.
+    /// See `docs/operating/stores.md` for details of upgrades.
     ///
     /// - Throws: ``StoreError/Code/misconfigured`` if the credentials or permissions are wrong or this version of the
     ///   library cannot use the schema, ``StoreError/Code/busy`` if other work blocks the migration for too long, and

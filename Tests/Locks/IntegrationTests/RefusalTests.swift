@@ -54,7 +54,7 @@ struct RefusalTests {
 
     @Test("The manual's minimal ACL user can use all plain lock operations, but only on the permitted names")
     func minimalUser() async throws {
-        let page = try readText(sourceFolder(above: #filePath) + "/docs/redis.md")
+        let page = try readText(sourceFolder(above: #filePath) + "/docs/operating/redis.md")
         let line = try #require(page.split(separator: "\n").first { $0.hasPrefix("ACL SETUSER locks ") })
         let rule = line.dropFirst("ACL SETUSER ".count).replacing("PASSWORD", with: "secret")
         try await RedisTestServer.with { server in

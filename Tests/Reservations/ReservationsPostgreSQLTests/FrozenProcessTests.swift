@@ -88,7 +88,7 @@ struct FrozenProcessTests {
 
     @Test("The manual's query names the transaction that blocks a bucket")
     func blockingTransaction() async throws {
-        let page = URL(fileURLWithPath: #filePath + "/../../../../docs/stores.md").standardized
+        let page = URL(fileURLWithPath: #filePath + "/../../../../docs/operating/stores.md").standardized
         let blocks = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "```")
         let query = String(try #require(blocks.first { $0.contains("pg_blocking_pids") }).dropFirst(3))
         try await withPatientShop { shop, _, bystander in

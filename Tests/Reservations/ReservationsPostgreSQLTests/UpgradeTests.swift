@@ -23,7 +23,7 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (12, "df34e8bc79d00d9ad79871c0d51e8478"),
+                (SchemaSource.revision, digests.last) == (12, "84bb45075865f8fea5859236b103a60b"),
                 "Update the digest here. Unless only comments have changed, also raise the revision.")
         }
     }

@@ -7,7 +7,7 @@ package enum ShopUser {
         _ urls: [String], on servers: [RedisTestServer], adding pages: [String] = [],
         _ body: ([String]) async throws -> Void
     ) async throws {
-        let words = try rule(in: "redis.md") + pages.flatMap(rule).filter { $0.hasPrefix("+") }
+        let words = try rule(in: "operating/redis.md") + pages.flatMap(rule).filter { $0.hasPrefix("+") }
         guard words.filter({ $0.contains("*") }) == ["~shop:*", "&shop:*"] else {
             throw TestSupportError("The manual's first user is not limited to its prefix: \(words)")
         }

@@ -10,7 +10,7 @@ enum Manual {
     }
 
     /// Returns the only code block that contains `words`.
-    static func recipe(with words: String, in name: String = "redislock.md") throws -> String {
+    static func recipe(with words: String, in name: String = "reference/redislock.md") throws -> String {
         let blocks = try page(name).components(separatedBy: "```").enumerated().filter { !$0.offset.isMultiple(of: 2) }
         let found = blocks.map(\.element).filter { $0.contains(words) }
         try #require(found.count == 1, "\(found.count) recipes of \(name) have \(words)")
@@ -18,7 +18,7 @@ enum Manual {
     }
 
     /// Creates the Redis user of a recipe, with the password "secret".
-    static func addUser(_ words: String, to server: RedisTestServer, in name: String = "redis.md") throws {
+    static func addUser(_ words: String, to server: RedisTestServer, in name: String = "operating/redis.md") throws {
         let rule = try recipe(with: words, in: name).replacing("PASSWORD", with: "secret")
         try #require(try server.send(rule.split(separator: " ").map(String.init)) == .text("OK"))
     }

@@ -63,7 +63,7 @@ struct BatchTests {
 
     @Test("The manual's ACL user can send batches, and a forbidden name does not fail the other names of its batch")
     func permissions() async throws {
-        let manual = URL(filePath: #filePath).appending(path: "../../../../../docs/redis.md").standardized
+        let manual = URL(filePath: #filePath).appending(path: "../../../../../docs/operating/redis.md").standardized
         let page = try String(contentsOf: manual, encoding: .utf8)
         let rule = try #require(page.split(separator: "\n").first { $0.hasPrefix("ACL SETUSER locks reset") })
         try await RedisTestServer.with { server in

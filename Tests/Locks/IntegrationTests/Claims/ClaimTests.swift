@@ -27,7 +27,7 @@ struct ClaimTests {
                 }
             }
         case .manualsUser:
-            let page = try readText(sourceFolder(above: #filePath) + "/../docs/redis.md")
+            let page = try readText(sourceFolder(above: #filePath) + "/../docs/operating/redis.md")
             let rule = try #require(page.split(separator: "\n").first { $0.hasPrefix("ACL SETUSER locks ") })
             try await withUser(String(rule.replacing("PASSWORD", with: "secret"))) { server, locks in
                 try await body([server], locks)

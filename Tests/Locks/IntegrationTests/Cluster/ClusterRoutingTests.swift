@@ -218,11 +218,13 @@ struct ClusterRoutingTests {
 
     @Test("The manual's ACL user can hold a guarded lock over several slots, and release it while a slot migrates")
     func user() async throws {
-        let rules = try ["redis.md": "ACL SETUSER locks reset ", "failover.md": "ACL SETUSER locks +"]
-            .sorted { $0.key > $1.key }.map { page, start in
-                let lines = try readText(sourceFolder(above: #filePath) + "/../docs/\(page)").split(separator: "\n")
-                return try #require(lines.first { $0.hasPrefix(start) }).replacing("PASSWORD", with: "secret")
-            }
+        let rules = try [
+            "operating/redis.md": "ACL SETUSER locks reset ", "operating/failover.md": "ACL SETUSER locks +",
+        ]
+        .sorted { $0.key > $1.key }.map { page, start in
+            let lines = try readText(sourceFolder(above: #filePath) + "/../docs/\(page)").split(separator: "\n")
+            return try #require(lines.first { $0.hasPrefix(start) }).replacing("PASSWORD", with: "secret")
+        }
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
             for server in cluster.servers {
                 for rule in rules {

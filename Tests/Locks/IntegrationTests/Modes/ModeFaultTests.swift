@@ -114,7 +114,7 @@ struct ModeFaultTests {
     }
 
     private func makeUser(on server: RedisTestServer, hasModes: Bool, _ change: String) throws -> String {
-        let page = try readText(sourceFolder(above: #filePath) + "/../docs/redis.md").replacing(
+        let page = try readText(sourceFolder(above: #filePath) + "/../docs/operating/redis.md").replacing(
             "PASSWORD", with: "secret")
         let rules = page.split(separator: "\n").filter { $0.hasPrefix("ACL SETUSER locks ") }
         for rule in rules.prefix(hasModes ? 2 : 1) + ["ACL SETUSER locks \(change)"] {

@@ -14,7 +14,7 @@ struct PrefixContractTests {
         var configuration = ModeFleet.configuration
         configuration.keyPrefix = prefix
         if topology == .restartGuard { configuration.restartGuard = .on }
-        let pages = [.sentinel, .cluster].contains(topology) ? ["failover.md"] : []
+        let pages = [.sentinel, .cluster].contains(topology) ? ["operating/failover.md"] : []
         try await ShopUser.with(urls, on: servers, adding: pages) { urls in
             let nodes: LockNodes = urls.count > 1 ? .redlock(urls) : .node(urls[0])
             try await RedisLocks.with(nodes, configuration: configuration) { locks in

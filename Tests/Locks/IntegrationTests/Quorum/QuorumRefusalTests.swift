@@ -194,7 +194,7 @@ struct QuorumRefusalTests {
     /// Returns the manual's ACL rule without the permission `missing`.
     private static func permissions(without missing: String) throws -> String {
         let file = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../../../docs/redis.md")
+            .appending(path: "../../../../docs/operating/redis.md")
         let line = try String(contentsOf: file, encoding: .utf8).split(separator: "\n").first {
             $0.hasPrefix("ACL SETUSER locks")
         }

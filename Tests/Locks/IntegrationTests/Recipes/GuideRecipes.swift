@@ -20,13 +20,13 @@ enum GuideRecipes: RecipeContext {
         },
         Recipe("acquire", waits: .briefly) {
             // begin: docs/locks.md
-            let lease: Lease = try await locks.acquire("seat:A12", ttl: .seconds(10), wait: .seconds(2))
+            let lease = try await locks.acquire("seat:A12", ttl: .seconds(10), wait: .seconds(2))
             try await save(fence: lease.fencingToken)
             try await lease.release()
             // end
         },
         Recipe("stopping early") {
-            // begin: docs/locks.md
+            // begin: docs/reference/locks-in-detail.md
             struct StoppedEarly: Error {}
 
             try await locks.withLock("import") { lease in
@@ -57,7 +57,7 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("detached lock") {
-            // begin: docs/locks.md
+            // begin: docs/reference/locks-in-detail.md
             let handle = try await locks.acquire("order:7", ttl: .seconds(30)).detach(wait: .seconds(2))
 
             try await locks.withLock("order:7", resuming: handle, wait: .seconds(30)) { lease in
@@ -89,7 +89,7 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("fair lock") {
-            // begin: docs/primitives.md
+            // begin: docs/reference/modes.md
             try await locks.withLock("printer", as: .fair, onPosition: { print("Number \($0) in the queue") }) {
                 lease in
                 try await save(fence: lease.fencingToken)
@@ -97,18 +97,18 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("reader and writer") {
-            // begin: docs/primitives.md
+            // begin: docs/reference/modes.md
             try await locks.withLock("doc:7", as: .shared) { lease in show(lease.fencingToken) }
             try await locks.withLock("doc:7") { lease in try await save(fence: lease.fencingToken) }
             // end
         },
         Recipe("semaphore", writes: 0) {
-            // begin: docs/primitives.md
+            // begin: docs/reference/modes.md
             try await locks.withLock("gpu", as: .permits(2, of: 8)) { lease in try lease.checkValid() }
             // end
         },
         Recipe("leader service", fence: .writes, isEndless: true) {
-            // begin: docs/primitives.md
+            // begin: docs/leaders-and-jobs.md
             let indexer = try locks.leaderService("indexer", metadata: "10.0.0.7:8080") { lease in
                 while !Task.isShuttingDownGracefully {
                     try await save(fence: lease.fencingToken)
@@ -125,7 +125,7 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("repeated job") {
-            // begin: docs/primitives.md
+            // begin: docs/reference/jobs-in-detail.md
             let status = try await locks.withLock("report") { _ in try await locks.status(of: "report") }
             if let failed = status.lastAttempt, failed.result != .succeeded {
                 if status.lastRun?.occurrence == failed.occurrence { try await locks.forgetLastRun(of: "report") }
@@ -138,7 +138,7 @@ enum GuideRecipes: RecipeContext {
     ]
 
     static var deployedConfiguration: RedisLocks.Configuration {
-        // begin: docs/deploying.md
+        // begin: docs/operating/failover.md
         var configuration = RedisLocks.Configuration()
         configuration.failoverGuard = .on(replicas: 1)
         configuration.ttl = .seconds(30)

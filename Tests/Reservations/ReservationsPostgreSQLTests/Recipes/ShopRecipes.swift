@@ -45,7 +45,7 @@ struct ShopRecipes: Sendable {
     }
     // end
 
-    // begin: docs/waiting-lines.md
+    // begin: docs/reference/waiting-lines.md
     func queueUp() async throws -> Reservation {
         switch try await service.submit([Line(.seat("concert", "A12"))], for: buyer, key: "click-1") {
         case .reserved(let hold): return hold
@@ -63,7 +63,7 @@ struct ShopRecipes: Sendable {
     // end
 
     func sendReceipts() async throws {
-        // begin: docs/orders.md
+        // begin: docs/reservations.md
         let receipts = try service.feed.consumer("receipts", locks: locks, from: .now) { event in
             guard event.kind == .confirmed else { return }
             let order = event.reservation

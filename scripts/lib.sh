@@ -182,7 +182,7 @@ end_build() {
 
 # require_packages NAME...: installs those of the named packages that are missing, and says so. The names are:
 # redis-server, hiredis, openssl, sqlite, libpq, postgresql, shellcheck, python, spin, cc, chromium, valgrind, eslint,
-# tsc, luacheck, pgbouncer, curl, debootstrap.
+# tsc, luacheck, pgbouncer, curl, debootstrap, promtool.
 require_packages() {
     local name missing=() formulae=()
     for name in "$@"; do
@@ -265,6 +265,11 @@ require_packages() {
                     die 'The tests of the page need a browser, and Ubuntu has Chromium only as a snap: install Google Chrome.'
                 missing+=(chromium fonts-noto-cjk)
                 formulae+=(chromium)
+                ;;
+            promtool)
+                command -v promtool >/dev/null && continue
+                missing+=(prometheus)
+                formulae+=(prometheus)
                 ;;
             valgrind)
                 command -v valgrind >/dev/null && continue

@@ -52,7 +52,7 @@ mkdir -p "$4/bin"
 for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$program"; done
 FAKE
 chmod +x "$work"/bin/*
-for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,browser,openapi,bench,fresh-system}.sh} \
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,alerts,cronsim,browser,openapi,bench,fresh-system}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,imports,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
     {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
@@ -76,7 +76,7 @@ check 'the first tier builds only the default targets' called 'only ATests,CTest
 ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'imports  [' 'install  [' 'torture --failovers'
-    '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
+    '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh alerts.sh cronsim.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
 for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done
 check 'tests get a closed port instead of the server that the environment names' called 'tests.xml [redis://127.0.0.1:1 ]'
 check 'the time of a build is printed' said ' s  build examples'

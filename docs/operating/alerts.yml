@@ -1,0 +1,140 @@
+# Prometheus alerts for swift-redis-locks. See docs/operating/monitoring.md#alerts.
+#
+# Some counters do not exist before their first error, so `increase` does not see that error. Their rules therefore also
+# look for a series that is new, and already above zero.
+#
+# If your targets have a label `service` or `node`, Prometheus renames ours to `exported_service` or `exported_node`.
+groups:
+  - name: redis-locks
+    rules:
+      - alert: RedisLocksLeaseLost
+        expr: |
+          increase(redis_locks_lost_total{reason!="shutdown"}[10m]) > 0
+          or (redis_locks_lost_total{reason!="shutdown"} > 0 unless last_over_time(redis_locks_lost_total[10m] offset 10m))
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has lost a lease ({{ $labels.reason }})."
+          description: >-
+            Find the lock's name in the log under "Lease lost", and check whether its work was finished.
+            docs/operating/troubleshooting.md#leaselost-or-exit-status-74 has the remedy for each reason.
+
+      - alert: RedisLocksUnavailable
+        expr: rate(redis_locks_failed_total{code=~"quorumUnreachable|misconfigured"}[5m]) > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot take locks ({{ $labels.code }})."
+          description: Read the error in the log, and run `redislock status` with the application's settings.
+
+      - alert: RedisLocksNodeFailing
+        expr: |
+          sum without (outcome) (rate(redis_locks_node_outcomes_total{outcome!~"won|held|not_needed"}[5m]))
+          > 0.1 * sum without (outcome) (rate(redis_locks_node_outcomes_total[5m]))
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The node {{ or $labels.exported_node $labels.node }} fails for {{ $labels.instance }}."
+          description: >-
+            A quorum hides this failure, but the next one may cost the majority. Run `redislock status` to see the
+            cause, and repair the node before you restart another one.
+
+      - alert: RedisLocksRenewalsLate
+        expr: rate(redis_locks_renewal_lag_seconds_sum[5m]) / rate(redis_locks_renewal_lag_seconds_count[5m]) > 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} renews its leases more than a second late."
+          description: The process is overloaded or throttled, and may lose leases. Give it more CPU time, or a longer ttl.
+
+      - alert: RedisLocksJobFailing
+        expr: |
+          redis_locks_job_failing > 0
+          or increase(redis_locks_missed_runs_total[10m]) > 0
+          or (redis_locks_missed_runs_total > 0 unless last_over_time(redis_locks_missed_runs_total[10m] offset 10m))
+        labels:
+          severity: critical
+        annotations:
+          summary: "A run of the job {{ or $labels.exported_service $labels.service }} has not succeeded."
+          description: >-
+            The log names the occurrence and the cause. If its work is still needed, see
+            docs/reference/jobs-in-detail.md#repeating-a-run-that-failed.
+
+      - alert: RedisLocksServiceFailing
+        expr: rate(redis_locks_service_failures_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader or job {{ or $labels.exported_service $labels.service }} keeps failing."
+          description: Read the log of {{ $labels.instance }}, which has the error of the body or of Redis.
+
+  - name: reservations
+    rules:
+      - alert: ReservationsStaleFence
+        expr: |
+          increase(reservations_stale_fences_total[10m]) > 0
+          or (reservations_stale_fences_total > 0 unless last_over_time(reservations_stale_fences_total[10m] offset 10m))
+        labels:
+          severity: warning
+        annotations:
+          summary: "A database has refused an outdated fencing token of {{ $labels.instance }}."
+          description: >-
+            Your data is safe, but a holder has outlived its lease, or Redis has lost its tokens. Check whether the
+            process or its writes have stalled, and whether Redis has restarted.
+
+      - alert: ReservationsCallsFailing
+        expr: |
+          increase(reservations_outcomes_total{outcome=~"outcome-unknown|failed|unavailable"}[10m]) > 0
+          or (
+            reservations_outcomes_total{outcome=~"outcome-unknown|failed|unavailable"} > 0
+            unless last_over_time(reservations_outcomes_total[10m] offset 10m)
+          )
+        labels:
+          severity: critical
+        annotations:
+          summary: "A call of {{ $labels.operation }} has ended as {{ $labels.outcome }} in {{ $labels.instance }}."
+          description: >-
+            Read the log, and check the database. A call with an unknown outcome may have taken effect, so repeat it with
+            the same key, and refund nothing without a verdict.
+
+      - alert: ReservationsConsumerStalled
+        expr: |
+          reservations_consumer_stall_seconds > 120
+          or (reservations_consumer_lag_seconds > reservations_consumer_lag_seconds offset 2m) > 3600
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The consumer {{ $labels.consumer }} stands still, or falls further behind."
+          description: >-
+            If the log warns of a stall, see docs/reference/orders.md#a-stalled-consumer. Otherwise make the handler
+            faster.
+
+      - alert: ReservationsConsumerFailing
+        expr: rate(reservations_consumer_failures_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The consumer {{ $labels.consumer }} keeps failing in {{ $labels.instance }}."
+          description: Read the log, which has the error of the handler or of the store.
+
+      - alert: ReservationsWaitingLineStalled
+        expr: |
+          reservations_queue_oldest_seconds > 900
+          or (
+            reservations_queue_oldest_seconds > 120
+            unless on (job) rate(reservations_queue_decisions_total[3m]) > 0
+          )
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A buyer has been in a waiting line for {{ $value | humanizeDuration }}."
+          description: >-
+            Check that Redis grants locks, and that no other store uses the line's prefixes. Then look for a
+            transaction that keeps a row locked, as docs/operating/stores.md#during-a-sale shows.

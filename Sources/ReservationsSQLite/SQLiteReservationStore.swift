@@ -153,7 +153,8 @@ public final class SQLiteReservationStore: ReservationStore, Service {
     /// The method checks the backup's integrity, and then copies it in one transaction. You can call it right after a
     /// crash, but not while any process has the store open.
     ///
-    /// Everything that was sold since the backup is forgotten, and is for sale again. See `docs/operating/stores.md#backups`.
+    /// Everything that was sold since the backup is forgotten, and is for sale again. See
+    /// `docs/operating/stores.md#backups`.
     ///
     /// - Parameters:
     ///   - path: The path of the database to replace. If the file does not exist, the method creates it.

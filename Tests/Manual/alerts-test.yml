@@ -61,6 +61,8 @@ tests:
         values: _x20 0x39
       - series: 'reservations_outcomes_total{instance="old", outcome="closed"}'
         values: _x19 4 stale
+      - series: 'reservations_outcomes_total{instance="new", outcome="unavailable"}'
+        values: _x20 1 3x38
       - series: 'reservations_stale_fences_total{instance="new"}'
         values: _x20 0x39
       - series: 'reservations_consumer_failures_total{consumer="mail"}'
@@ -240,6 +242,16 @@ tests:
         eval_time: 2h
         exp_samples: [{ labels: '{alertname="ReservationsCallsFailing"}', value: 1 }]
 
+  - name: A store that refuses the login is reported
+    interval: 1m
+    input_series:
+      - series: 'reservations_outcomes_total{operation="reserve", outcome="misconfigured"}'
+        values: _x30 1+5x29
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: [{ labels: '{alertname="ReservationsUnavailable"}', value: 1 }]
+
   - name: A consumer that stands still is reported
     interval: 1m
     input_series:
@@ -262,7 +274,7 @@ tests:
     promql_expr_test:
       - expr: *fired
         eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsConsumerStalled"}', value: 1 }]
+        exp_samples: [{ labels: '{alertname="ReservationsConsumerBehind"}', value: 1 }]
 
   - name: A consumer that cannot reach its store is reported
     interval: 1m

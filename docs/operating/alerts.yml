@@ -88,9 +88,9 @@ groups:
 
       - alert: ReservationsCallsFailing
         expr: |
-          increase(reservations_outcomes_total{outcome=~"outcome-unknown|failed|unavailable"}[10m]) > 0
+          increase(reservations_outcomes_total{outcome=~"outcome-unknown|failed"}[10m]) > 0
           or (
-            reservations_outcomes_total{outcome=~"outcome-unknown|failed|unavailable"} > 0
+            reservations_outcomes_total{outcome=~"outcome-unknown|failed"} > 0
             unless last_over_time(reservations_outcomes_total[10m] offset 10m)
           )
         labels:
@@ -101,18 +101,35 @@ groups:
             Read the log, and check the database. A call with an unknown outcome may have taken effect, so repeat it with
             the same key, and refund nothing without a verdict.
 
-      - alert: ReservationsConsumerStalled
-        expr: |
-          reservations_consumer_stall_seconds > 120
-          or (reservations_consumer_lag_seconds > reservations_consumer_lag_seconds offset 2m) > 3600
-        for: 3m
+      - alert: ReservationsUnavailable
+        expr: rate(reservations_outcomes_total{outcome=~"unavailable|misconfigured"}[3m]) > 0
+        for: 5m
         labels:
           severity: critical
         annotations:
-          summary: "The consumer {{ $labels.consumer }} stands still, or falls further behind."
+          summary: "Calls of {{ $labels.operation }} keep ending as {{ $labels.outcome }} in {{ $labels.instance }}."
+          description: Read the error in the log, and check the database and its password.
+
+      - alert: ReservationsConsumerStalled
+        expr: reservations_consumer_stall_seconds > 120
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The consumer {{ $labels.consumer }} stands still."
           description: >-
-            If the log warns of a stall, see docs/reference/orders.md#a-stalled-consumer. Otherwise make the handler
-            faster.
+            The log names the event and the process that holds the consumer's lock. See
+            docs/reference/orders.md#a-stalled-consumer.
+
+      # The lag also grows while a consumer works off a burst, so this threshold is high.
+      - alert: ReservationsConsumerBehind
+        expr: (reservations_consumer_lag_seconds > reservations_consumer_lag_seconds offset 2m) > 3600
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The events of the consumer {{ $labels.consumer }} are over an hour late, and getting later."
+          description: Unless a flash sale has just ended, make the handler faster.
 
       - alert: ReservationsConsumerFailing
         expr: rate(reservations_consumer_failures_total[5m]) > 0

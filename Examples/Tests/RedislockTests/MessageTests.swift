@@ -64,7 +64,7 @@ struct MessageTests {
     func documents() throws {
         let text = try code(in: Self.library + Self.tool)
         #expect(!text.contains("in the documentation"))
-        for parts in try matches(of: #"(docs/[\w.#-]+)"#, in: text).map({ $0.split(separator: "#") }) {
+        for parts in try matches(of: #"(docs/[\w./#-]+)"#, in: text).map({ $0.split(separator: "#") }) {
             let page = try String(contentsOf: Self.root.appendingPathComponent(String(parts[0])), encoding: .utf8)
             #expect(
                 parts.count == 1 || page.lowercased().contains("# \(parts[1].replacing("-", with: " "))\n"), "\(parts)")

@@ -44,8 +44,8 @@ extension RedisLocks {
         /// ```
         ///
         /// The default is empty. You pass and receive names without the prefix. Each prefix has its own locks, fencing
-        /// tokens and guard records, so read `docs/operating/upgrading.md#adopting-a-key-prefix` before you change it. On one
-        /// server, no prefix should begin with another, because the two could then name the same lock.
+        /// tokens and guard records, so read `docs/operating/upgrading.md#adopting-a-key-prefix` before you change it.
+        /// On one server, no prefix should begin with another, because the two could then name the same lock.
         ///
         /// A prefix with a hash tag, such as `shop:{locks}:`, puts all keys into one slot, as a sharded database behind
         /// one address requires. The names of locks must then have no braces.
@@ -296,7 +296,8 @@ extension RedisLocks {
         /// client never sends batches to a Cluster. See `docs/reference/locks-in-detail.md#many-locks-at-once`.
         ///
         /// **Set this to `false` behind a proxy that shards keys.** Before the client sends batches on a connection, it
-        /// checks that one server has all keys, but that check cannot detect every such proxy. See `docs/operating/redis.md`.
+        /// checks that one server has all keys, but that check cannot detect every such proxy. See
+        /// `docs/operating/redis.md`.
         public var batchesRequests: Bool = true
 
         /// A closure that receives a message when `runOnce` skips an occurrence that is not recorded as having run.

@@ -37,8 +37,8 @@ public struct Lease: Sendable {
     /// lock. No two holders of a name get the same token, but holders of different names may. Tokens stay below 2^53
     /// until the year 2255, so they fit in a JSON number.
     ///
-    /// The order of tokens does not depend on clocks as long as the server keeps its data. `docs/reference/guarantees.md`
-    /// describes what holds if it does not.
+    /// The order of tokens does not depend on clocks as long as the server keeps its data.
+    /// `docs/reference/guarantees.md` describes what holds if it does not.
     ///
     /// If the lease was handed off inside the process (``RedisLocks/Configuration/handOff-swift.property``), its token
     /// is still unique. But it can be smaller than the token of another process to which Redis has wrongly granted the

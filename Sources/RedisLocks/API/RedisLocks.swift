@@ -21,8 +21,8 @@ import ServiceLifecycle
 /// reference to it and to its leases.
 ///
 /// A lock avoids wasted work and makes contenders take turns, but it can expire while its holder is paused. To keep
-/// your data safe in that case, let your store check ``Lease/fencingToken`` with every write. `docs/reference/guarantees.md`
-/// lists the guarantees and the assumptions on which they depend.
+/// your data safe in that case, let your store check ``Lease/fencingToken`` with every write.
+/// `docs/reference/guarantees.md` lists the guarantees and the assumptions on which they depend.
 ///
 /// After a `fork` without `exec`, the child process must not use its parent's client.
 public final class RedisLocks: Service, Sendable {
@@ -134,7 +134,8 @@ public final class RedisLocks: Service, Sendable {
     /// probe, take a lock as `docs/deploying.md#readiness` shows.
     ///
     /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable. It also
-    /// accepts and logs a server without an append-only file. `docs/reference/guarantees.md` explains the risk of such a server.
+    /// accepts and logs a server without an append-only file. `docs/reference/guarantees.md` explains the risk of such
+    /// a server.
     ///
     /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work,
     ///   ``LockError/Code/quorumUnreachable`` if too few nodes or replicas are available, or ``LockError/Code/closed``

@@ -10,8 +10,9 @@ import RedisLocks
 /// ```
 ///
 /// No strategy can oversell, and different strategies can work on the same buckets at the same time. The default,
-/// ``Strategy/atomic``, needs only the database. For a comparison, see `docs/reference/reservations-in-detail.md#strategies`. To write a
-/// strategy of your own, conform to ``ReservationStrategy``.
+/// ``Strategy/atomic``, needs only the database. For a comparison, see
+/// `docs/reference/reservations-in-detail.md#strategies`. To write a strategy of your own, conform to
+/// ``ReservationStrategy``.
 public struct Strategy: Sendable {
     /// The underlying strategy that sends claims to the store.
     public let implementation: any ReservationStrategy

@@ -38,10 +38,12 @@ struct AlertRuleTests {
                     store.inject(fault)
                     await reserve()
                 }
-                var faults = InMemoryReservationStore.Faults()
-                faults.before = { $0 == .claim ? StoreError(.failed, "On purpose.") : nil }
-                store.set(faults)
-                await reserve()
+                for code in [StoreError.Code.failed, .misconfigured] {
+                    var faults = InMemoryReservationStore.Faults()
+                    faults.before = { $0 == .claim ? StoreError(code, "On purpose.") : nil }
+                    store.set(faults)
+                    await reserve()
+                }
             }
         }
         let timers = made.timers.flatMap { timer in ["_sum", "_count"].map { (timer.label + $0, timer.dimensions) } }

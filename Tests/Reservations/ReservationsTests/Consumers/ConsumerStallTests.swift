@@ -76,18 +76,6 @@ struct ConsumerStallTests {
         }
     }
 
-    @Test("A backlog that moves has a growing lag, but no stall")
-    func backlog() async throws {
-        try await ConsumerFleet.with { fleet, bed in
-            for number in 0..<40 { try await fleet.hold("buyer-\(number)") }
-            let only = try await fleet.start { _ in try await ConsumerFleet.work(for: 2, on: bed) }
-            await bed.advance(by: .seconds(60))
-            #expect(only.lag ?? 0 > 55 && only.stall ?? .infinity < 10)
-            await bed.advance(by: .seconds(60))
-            #expect(only.lag == 0 && only.stall == 0)
-        }
-    }
-
     @Test("A handler that hangs is blamed for its own event, and a move cancels it and skips the event")
     func hang() async throws {
         try await ConsumerFleet.with { fleet, bed in
@@ -171,11 +159,11 @@ struct ConsumerStallTests {
             let leader = try await fleet.start { _ in try await ConsumerFleet.work(for: 25, on: bed) }
             let standby = try await fleet.start()
             await bed.advance(by: .seconds(90))
-            #expect(standby.lag ?? 0 > 180)
+            #expect(standby.lag ?? 0 > 180 && standby.stall ?? .infinity < 30)
             await bed.advance(by: .seconds(15))
             let saves = fleet.saves.value
             await bed.advance(by: .seconds(40))
-            #expect(fleet.handled.count == 4 && fleet.saves.value == saves && standby.lag == 0)
+            #expect(fleet.handled.count == 4 && fleet.saves.value == saves && standby.lag == 0 && standby.stall == 0)
             #expect(leader.warnings.isEmpty && standby.warnings.isEmpty)
         }
     }

@@ -309,3 +309,55 @@ tests:
       - expr: *fired
         eval_time: 1h
         exp_samples: [{ labels: '{alertname="ReservationsWaitingLineStalled"}', value: 1 }]
+
+  - name: A shop whose sales all end as busy is reported
+    interval: 1m
+    input_series:
+      - series: 'reservations_outcomes_total{operation="reserve", outcome="held"}'
+        values: 0+100x29 2900x30
+      - series: 'reservations_outcomes_total{operation="reserve", outcome="busy"}'
+        values: _x30 20+20x29
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: [{ labels: '{alertname="ReservationsUnavailable"}', value: 1 }]
+
+  - name: A few busy calls raise no alert
+    interval: 1m
+    input_series:
+      - series: 'reservations_outcomes_total{operation="reserve", outcome="held"}'
+        values: 0+100x60
+      - series: 'reservations_outcomes_total{operation="reserve", outcome="busy"}'
+        values: 0+5x60
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: []
+
+  - name: An outage is reported although the processes keep being replaced
+    interval: 1m
+    input_series:
+      - series: 'redis_locks_failed_total{instance="0", code="quorumUnreachable"}'
+        values: _x30 1+9x4 stale
+      - series: 'redis_locks_failed_total{instance="1", code="quorumUnreachable"}'
+        values: _x34 1+9x4 stale
+      - series: 'redis_locks_failed_total{instance="2", code="quorumUnreachable"}'
+        values: _x38 1+9x4 stale
+      - series: 'redis_locks_failed_total{instance="3", code="quorumUnreachable"}'
+        values: _x42 1+9x4 stale
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: [{ labels: '{alertname="RedisLocksUnavailable"}', value: 1 }]
+
+  - name: A waiting line is reported although that of another namespace moves
+    interval: 1m
+    input_series:
+      - series: 'reservations_queue_oldest_seconds{namespace="live"}'
+        values: 0x49 60+60x10
+      - series: 'reservations_queue_decisions_total{namespace="staging"}'
+        values: 0+10x60
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: [{ labels: '{alertname="ReservationsWaitingLineStalled"}', value: 1 }]

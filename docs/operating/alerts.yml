@@ -1,7 +1,8 @@
 # Prometheus alerts for swift-redis-locks. See docs/operating/monitoring.md#alerts.
 #
-# Some counters do not exist before their first error, so `increase` does not see that error. Their rules therefore also
-# look for a series that is new, and already above zero.
+# Some counters are above zero before their first scrape, so `increase` does not see that error. Their rules therefore
+# also look for a series that is new. `last_over_time` bridges a failed scrape, and sums over the fleet keep a deployment
+# from restarting `for`.
 #
 # If your targets have a label `service` or `node`, Prometheus renames ours to `exported_service` or `exported_node`.
 groups:
@@ -10,7 +11,10 @@ groups:
       - alert: RedisLocksLeaseLost
         expr: |
           increase(redis_locks_lost_total{reason!="shutdown"}[10m]) > 0
-          or (redis_locks_lost_total{reason!="shutdown"} > 0 unless last_over_time(redis_locks_lost_total[10m] offset 10m))
+          or (
+            last_over_time(redis_locks_lost_total{reason!="shutdown"}[10m]) > 0
+            unless last_over_time(redis_locks_lost_total[10m] offset 10m)
+          )
         labels:
           severity: warning
         annotations:
@@ -20,12 +24,13 @@ groups:
             docs/operating/troubleshooting.md#leaselost-or-exit-status-74 has the remedy for each reason.
 
       - alert: RedisLocksUnavailable
-        expr: rate(redis_locks_failed_total{code=~"quorumUnreachable|misconfigured"}[5m]) > 0
+        expr: |
+          sum by (cluster, namespace, job, code) (rate(redis_locks_failed_total{code=~"quorumUnreachable|misconfigured"}[5m])) > 0
         for: 10m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} cannot take locks ({{ $labels.code }})."
+          summary: "{{ $labels.job }} cannot take locks ({{ $labels.code }})."
           description: Read the error in the log, and run `redislock status` with the application's settings.
 
       - alert: RedisLocksNodeFailing
@@ -52,9 +57,12 @@ groups:
 
       - alert: RedisLocksJobFailing
         expr: |
-          redis_locks_job_failing > 0
+          last_over_time(redis_locks_job_failing[5m]) > 0
           or increase(redis_locks_missed_runs_total[10m]) > 0
-          or (redis_locks_missed_runs_total > 0 unless last_over_time(redis_locks_missed_runs_total[10m] offset 10m))
+          or (
+            last_over_time(redis_locks_missed_runs_total[10m]) > 0
+            unless last_over_time(redis_locks_missed_runs_total[10m] offset 10m)
+          )
         labels:
           severity: critical
         annotations:
@@ -64,20 +72,23 @@ groups:
             docs/reference/jobs-in-detail.md#repeating-a-run-that-failed.
 
       - alert: RedisLocksServiceFailing
-        expr: rate(redis_locks_service_failures_total[5m]) > 0
+        expr: sum by (cluster, namespace, job, service, exported_service) (rate(redis_locks_service_failures_total[5m])) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "The leader or job {{ or $labels.exported_service $labels.service }} keeps failing."
-          description: Read the log of {{ $labels.instance }}, which has the error of the body or of Redis.
+          summary: "The leader, job or consumer {{ or $labels.exported_service $labels.service }} keeps failing."
+          description: Read the log, which has the error of the body or of Redis.
 
   - name: reservations
     rules:
       - alert: ReservationsStaleFence
         expr: |
           increase(reservations_stale_fences_total[10m]) > 0
-          or (reservations_stale_fences_total > 0 unless last_over_time(reservations_stale_fences_total[10m] offset 10m))
+          or (
+            last_over_time(reservations_stale_fences_total[10m]) > 0
+            unless last_over_time(reservations_stale_fences_total[10m] offset 10m)
+          )
         labels:
           severity: warning
         annotations:
@@ -90,7 +101,7 @@ groups:
         expr: |
           increase(reservations_outcomes_total{outcome=~"outcome-unknown|failed"}[10m]) > 0
           or (
-            reservations_outcomes_total{outcome=~"outcome-unknown|failed"} > 0
+            last_over_time(reservations_outcomes_total{outcome=~"outcome-unknown|failed"}[10m]) > 0
             unless last_over_time(reservations_outcomes_total[10m] offset 10m)
           )
         labels:
@@ -102,17 +113,23 @@ groups:
             the same key, and refund nothing without a verdict.
 
       - alert: ReservationsUnavailable
-        expr: rate(reservations_outcomes_total{outcome=~"unavailable|misconfigured"}[3m]) > 0
+        expr: |
+          sum by (cluster, namespace, job, outcome) (rate(reservations_outcomes_total{outcome=~"unavailable|misconfigured"}[3m])) > 0
+          or (
+            sum by (cluster, namespace, job, outcome) (rate(reservations_outcomes_total{outcome="busy"}[3m]))
+            > ignoring (outcome) 0.5 * sum by (cluster, namespace, job) (rate(reservations_outcomes_total{operation="reserve"}[3m]))
+          )
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: "Calls of {{ $labels.operation }} keep ending as {{ $labels.outcome }} in {{ $labels.instance }}."
-          description: Read the error in the log, and check the database and its password.
+          summary: "The calls of {{ $labels.job }} to its store keep ending as {{ $labels.outcome }}."
+          description: >-
+            Read the error in the log, and check the database and its password. If calls are busy, see
+            docs/operating/troubleshooting.md#buyers-get-busy.
 
       - alert: ReservationsConsumerStalled
-        expr: reservations_consumer_stall_seconds > 120
-        for: 1m
+        expr: last_over_time(reservations_consumer_stall_seconds[3m]) > 180
         labels:
           severity: critical
         annotations:
@@ -123,8 +140,8 @@ groups:
 
       # The lag also grows while a consumer works off a burst, so this threshold is high.
       - alert: ReservationsConsumerBehind
-        expr: (reservations_consumer_lag_seconds > reservations_consumer_lag_seconds offset 2m) > 3600
-        for: 3m
+        expr: last_over_time(reservations_consumer_lag_seconds[3m]) > 3600 and delta(reservations_consumer_lag_seconds[4m]) > 0
+        for: 5m
         labels:
           severity: warning
         annotations:
@@ -132,12 +149,12 @@ groups:
           description: Unless a flash sale has just ended, make the handler faster.
 
       - alert: ReservationsConsumerFailing
-        expr: rate(reservations_consumer_failures_total[5m]) > 0
+        expr: sum by (cluster, namespace, job, consumer) (rate(reservations_consumer_failures_total[5m])) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "The consumer {{ $labels.consumer }} keeps failing in {{ $labels.instance }}."
+          summary: "The consumer {{ $labels.consumer }} keeps failing."
           description: Read the log, which has the error of the handler or of the store.
 
       - alert: ReservationsWaitingLineStalled
@@ -145,7 +162,7 @@ groups:
           reservations_queue_oldest_seconds > 900
           or (
             reservations_queue_oldest_seconds > 120
-            unless on (job) rate(reservations_queue_decisions_total[3m]) > 0
+            unless on (cluster, namespace, job) rate(reservations_queue_decisions_total[3m]) > 0
           )
         for: 1m
         labels:

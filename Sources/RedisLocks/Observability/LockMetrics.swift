@@ -28,6 +28,11 @@ final class LockMetrics: Sendable {
     private let counters = OutlinedMutex<[Key: Counter]>([:])
     private let nodes = OutlinedMutex<[String: NodeMetrics]>([:])
 
+    /// Without a zero, a loss after a restart could look like the count from before it.
+    init() {
+        for reason in [LeaseLossReason.expired, .taken, .maximumHold, .clockStepped] { _ = lost(reason) }
+    }
+
     func failed(_ code: LockError.Code) -> Counter {
         counter("redis_locks_failed_total", [("code", code.description)])
     }

@@ -17,8 +17,13 @@ final class ReservationMetrics: Sendable {
 
     /// Counts the service's results. `code` is `held`, `done`, `replayed` or the code of an error.
     func outcome(_ operation: String, _ code: String, strategy: String = "") -> Counter {
-        counter(
-            "reservations_outcomes_total", [("operation", operation), ("outcome", code), ("strategy", strategy)])
+        func dimensions(_ code: String) -> [(String, String)] {
+            [("operation", operation), ("outcome", code), ("strategy", strategy)]
+        }
+        // Without a zero, an error after a restart could look like the count from before it.
+        return counter("reservations_outcomes_total", dimensions(code)) {
+            ["outcome-unknown", "failed"].map(dimensions)
+        }
     }
 
     /// Counts how often claims were sent to the database, including the stores' own retries.
@@ -42,12 +47,19 @@ final class ReservationMetrics: Sendable {
         }
     }
 
-    private func counter(_ label: String, _ dimensions: [(String, String)]) -> Counter {
+    /// `zeros` has the dimensions of the counters that are created together with this one.
+    private func counter(_ label: String, _ dimensions: [(String, String)], zeros: () -> [[(String, String)]] = { [] })
+        -> Counter
+    {
         counters.withLock { counters in
             let key = Key(label: label, dimensions: dimensions.map(\.1))
             if let counter = counters[key] { return counter }
             let counter = Counter(label: label, dimensions: dimensions)
             counters[key] = counter
+            for zero in zeros() {
+                let key = Key(label: label, dimensions: zero.map(\.1))
+                counters[key] = counters[key] ?? Counter(label: label, dimensions: zero)
+            }
             return counter
         }
     }

@@ -51,6 +51,21 @@ struct AlertRuleTests {
             + timers
     }
 
+    @Test("The counters of rare errors begin at zero, so that an error after a restart is an increase")
+    func zeros() async throws {
+        let made = TestMetrics()
+        try await withMetricsFactory(made) {
+            try await LockTestBed.with { bed in
+                let store = InMemoryReservationStore(clockOf: bed.locks)
+                try await store.stock(.counted("a"), 1)
+                _ = try await ReservationService(store: store).reserve([Line(.counted("a"))], for: "ann")
+            }
+        }
+        let zeros = made.counters.filter { $0.totalValue == 0 }.flatMap(\.dimensions).map(\.1)
+        #expect(
+            Set(zeros).isSuperset(of: ["expired", "taken", "maximumHold", "clockStepped", "outcome-unknown", "failed"]))
+    }
+
     @Test("The library reports each metric, label and value that a rule uses")
     func metricsExist() async throws {
         let series = try await reportedSeries()
@@ -58,7 +73,7 @@ struct AlertRuleTests {
         let rules = try String(contentsOf: file, encoding: .utf8).components(separatedBy: "- alert: ").dropFirst()
         #expect(rules.count >= 10)
         for rule in rules {
-            var labels: Set<String> = ["instance"]
+            var labels: Set<String> = ["instance", "job"]
             for selector in rule.matches(of: #/((?:redis_locks|reservations)_\w+)(?:\{(\w+)[=!~]+"(.*?)"\})?/#) {
                 let found = series.filter { $0.name == selector.1 }
                 #expect(!found.isEmpty, "\(selector.1)")

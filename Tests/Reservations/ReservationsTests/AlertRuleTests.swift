@@ -38,7 +38,7 @@ struct AlertRuleTests {
                     store.inject(fault)
                     await reserve()
                 }
-                for code in [StoreError.Code.failed, .misconfigured] {
+                for code in [StoreError.Code.failed, .misconfigured, .busy] {
                     var faults = InMemoryReservationStore.Faults()
                     faults.before = { $0 == .claim ? StoreError(code, "On purpose.") : nil }
                     store.set(faults)

@@ -73,8 +73,6 @@ ci_phases() {
         Tests/Compatibility/api Reservations ReservationsPostgreSQL ReservationsSQLite
     [[ -n $areas ]] || docs_phases root
     $phase cli,service examples "the programs' other tests" patient_tests Examples --filter "$examples_tests" --skip "$skipped"
-    # The simulator is built with the mutants' patch, which therefore must apply.
-    $phase locks simulator simulation limited 1200 scripts/simulate --check --no-mutants
     $phase locks,reservations thread_sanitizer 'thread sanitizer' thread_sanitizer_on_first_tier
     $phase reservations fleet 'a shop beside the latest release' limited 600 Tests/Compatibility/mixed-fleet --shop
     $timed_phase locks,reservations root 'the library in real time' real_time_tests . "$library_tests"

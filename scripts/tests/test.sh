@@ -73,7 +73,7 @@ spared() { ! called "$1"; }
 REDIS_LOCKS_TESTS=all REDISLOCK_NODES=exported PGSSLMODE=require check 'scripts/test succeeds without an area' answers 0
 for call in '^(ATests|LongTests|BTests)' '^(CTests)' 'only RedislockCoreTests,'; do check "the first tier runs $call" called "$call"; done
 check 'the first tier builds only the default targets' called 'only ATests,CTests, ['
-ci=(simulate some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
+ci=(some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'imports  [' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh alerts.sh cronsim.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
@@ -157,7 +157,7 @@ check 'the test in real time is told to move' said 'Move them to a longer suite'
 
 CALL=ATests SAYS='✘ Test one failed after 1 s' ENDS=1 check 'a failed test fails the run' answers 1 locks --ci
 check 'the summary names the phase of a failed test' said 'Failed: the library'
-check 'later phases still run after a failed test' called 'simulate --check'
+check 'later phases still run after a failed test' called sanitize=thread\ --skip
 CALL=ATests SAYS=$'◇ Test case passing 1 argument x → "a\nnoise" to one started.\n✘ Test one recorded an issue: why\ndetail' ENDS=1 \
     check 'a recorded issue fails the run' answers 1 locks
 check 'the summary repeats a recorded issue' said 'the library: ✘ Test one recorded an issue: why'

@@ -14,7 +14,7 @@ struct FailoverScheduleTests {
 
     @Test("With the guard, a failover or a slot move violates no invariant", arguments: FailoverScenario.allCases)
     func guarded(scenario: FailoverScenario) async throws {
-        let totals = try await run(FailoverCampaign(scenario), seeds: 1..<4)
+        let totals = try await run(FailoverCampaign(scenario), seeds: 1..<21)
         #expect(totals.failure == nil, "To see why, run scripts/simulate --scenario \(scenario).")
         #expect(totals.grants > 0)
     }

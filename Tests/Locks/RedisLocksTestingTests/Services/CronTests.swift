@@ -158,8 +158,10 @@ struct CronTests {
             let lists = [minutes, hours, weekdays].map { $0.map(String.init).joined(separator: ",") }
             let line = "\(followsClock ? "*/30" : lists[0]) \(lists[1]) * * \(lists[2])"
             let cron = try timetable(line, in: name)
-            let found = sequence(first: cron.instant(after: Int64(walk[0].instant) * 1000 - 1), next: cron.instant)
-                .prefix { $0 < (middle + 3 * 86_400) * 1000 }.map { Int($0 / 1000) }
+            let first = cron.instant(after: Int64(walk[0].instant) * 1000 - 1)
+            let end = Int64(middle + 3 * 86_400) * 1000
+            let instants: [Int64] = Array(sequence(first: first, next: cron.instant).prefix { $0 < end })
+            let found: [Int] = instants.map { Int($0 / 1000) }
             #expect(found == expected.sorted(), "\(line)")
         }
     }

@@ -59,7 +59,7 @@ final class ServiceBed: Sendable {
     var started: [Int] { runs.withLock { $0 } }
 
     func note(_ scheduled: Date) {
-        runs.withLock { $0.append((Int(scheduled.timeIntervalSince1970) - 1_767_225_600) / 60) }
+        runs.withLock { $0.append(Self.minute(of: scheduled)) }
     }
 
     func logged(_ words: String) -> Int { log.entries.count { "\($0.message) \($0.metadata)".contains(words) } }
@@ -68,14 +68,18 @@ final class ServiceBed: Sendable {
 
     /// The occurrences that the log has given up, in minutes since the test bed's start. Their schedule must be regular.
     var reported: [Int] {
-        errors.filter { !"\($0.message)".contains("is due until") }.flatMap { entry in
-            let minutes = ["scheduled", "last_scheduled"].compactMap { entry.metadata[$0] }
-                .compactMap { try? Date("\($0)", strategy: .iso8601) }
-                .map { (Int($0.timeIntervalSince1970) - 1_767_225_600) / 60 }
-            guard minutes.count == 2, let count = Int("\(entry.metadata["count"] ?? "")") else { return minutes }
-            return Array(stride(from: minutes[0], through: minutes[1], by: (minutes[1] - minutes[0]) / (count - 1)))
-        }
+        errors.filter { !$0.message.description.contains("is due until") }.flatMap(Self.occurrences)
     }
+
+    private static func occurrences(in entry: InMemoryLogHandler.Entry) -> [Int] {
+        let times: [String] = ["scheduled", "last_scheduled"].compactMap { entry.metadata[$0]?.description }
+        let minutes: [Int] = times.compactMap { try? Date($0, strategy: .iso8601) }.map(minute)
+        guard minutes.count == 2, let count = Int(entry.metadata["count"]?.description ?? "") else { return minutes }
+        let step: Int = (minutes[1] - minutes[0]) / (count - 1)
+        return Array(stride(from: minutes[0], through: minutes[1], by: step))
+    }
+
+    private static func minute(of date: Date) -> Int { (Int(date.timeIntervalSince1970) - 1_767_225_600) / 60 }
 
     /// Takes virtual time, and throws if the task is cancelled.
     func work(for seconds: Int) async throws {

@@ -54,6 +54,7 @@ check 'every clone makes the same tags' test "$(tags other)" = "$made"
 git -C moved tag 0.9.0 "$second"
 check 'a tag on another commit is an error' answers 1 moved
 check 'the error names both commits' said "0.9.0: the tag points to $second, but CHANGELOG.md names $first"
+check "the remedy includes SwiftPM's fingerprint" said '/.swiftpm/security/fingerprints'
 check 'the tag is not moved' test "$(git -C moved log -1 --format=%s 0.9.0)" = second
 
 git clone --quiet --depth 2 "file://${work// /%20}/origin" shallow

@@ -75,7 +75,7 @@ public struct LockError: Error, Sendable {
         public static let cancelled = Code(kind: .cancelled)
         /// A `withLock` body asked for a lock that it already holds, so it would have waited for itself.
         public static let reentrant = Code(kind: .reentrant)
-        /// The ``RedisLocks`` client was shut down.
+        /// The ``RedisLocks`` client was shut down. The error's message says why.
         public static let closed = Code(kind: .closed)
         /// Too many tasks are waiting. You can try again later.
         ///

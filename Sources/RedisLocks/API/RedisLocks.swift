@@ -165,7 +165,8 @@ public final class RedisLocks: Service, Sendable {
     /// If the task is cancelled, a lease from `acquire` is treated like that of a body. It is lost, and its holder has
     /// ``Configuration/shutdownGrace`` to release it. After that time, the lock is left to expire.
     ///
-    /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work.
+    /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work. The client is
+    ///   then shut down, and later calls throw ``LockError/Code/closed`` with this error in their message.
     public func run() async throws {
         do {
             try await connect()
@@ -175,13 +176,14 @@ public final class RedisLocks: Service, Sendable {
             // The client was shut down before or during `connect()`.
             return
         } catch {
-            if error.code != .cancelled { client.startupError.withLock { $0 = error } }
-            await client.shutdown(waitsForAllHolders: Task.isCancelled)
+            let cause: ShutdownCause = error.code == .cancelled ? .cancelled : .failedStart(error)
+            await client.shutdown(because: cause, waitsForAllHolders: Task.isCancelled)
             throw error
         }
         try? await gracefulShutdown()
+        guard Task.isCancelled else { return await client.shutdown(because: .gracefulShutdown) }
         // A group cancels all its services at once, so the others may still be working.
-        await client.shutdown(waitsForAllHolders: Task.isCancelled)
+        await client.shutdown(because: .cancelled, waitsForAllHolders: true)
     }
 
     /// Cancels the work that runs under the client's locks, releases the locks, and closes the connections.

@@ -50,7 +50,7 @@ struct NodePoll {
                 done(Answers(labels: nodes.labels, responses: $0))
             }
         }
-        guard let answers else { throw .closedClient(names) }
+        guard let answers else { throw client.engine.shutdownCause.error(for: names) }
         return answers
     }
 }

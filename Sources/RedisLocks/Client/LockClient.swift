@@ -11,8 +11,6 @@ final class LockClient: Sendable {
     let prefix: KeyPrefix
     let quorum: Quorum
     let observer: LockObserver
-    /// The error for which ``RedisLocks/run()`` has shut the client down.
-    let startupError: OutlinedMutex<LockError?> = OutlinedMutex(nil)
     /// The times for a request that specifies no ttl.
     private let defaultTimes: LockTimes
     /// Set only where the servers can pause.
@@ -58,8 +56,8 @@ final class LockClient: Sendable {
     var now: Instant { engine.runtime.timers.now }
     var hasShutDown: Bool { isShutDown.load(ordering: .relaxed) }
 
-    func shutdown(waitsForAllHolders: Bool = false) async {
-        await engine.close(waitsForAllHolders: waitsForAllHolders)
+    func shutdown(because cause: ShutdownCause = .requested, waitsForAllHolders: Bool = false) async {
+        await engine.close(because: cause, waitsForAllHolders: waitsForAllHolders)
         isShutDown.store(true, ordering: .relaxed)
         if engine.runtime.endsReactor { await engine.runtime.reactor.stopAndWait() }
         observer.finish()

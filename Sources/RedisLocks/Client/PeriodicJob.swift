@@ -219,7 +219,9 @@ struct PeriodicJob {
     /// data.
     private func ask(_ occurrence: Occurrence, _ times: LockTimes) async throws(LockError) -> Occurrence.Verdict {
         let name = occurrence.name.string
-        guard let answers = await askAll(.occurrence(occurrence), times) else { throw .closedClient([name]) }
+        guard let answers = await askAll(.occurrence(occurrence), times) else {
+            throw client.engine.shutdownCause.error(for: [name])
+        }
         let labels = answers.labels
         let responses = answers.responses
         if responses.contains(.reply(.occurrence(.done))) { return .done }

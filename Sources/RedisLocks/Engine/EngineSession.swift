@@ -102,12 +102,12 @@ final class EngineSession {
         }
     }
 
-    func close() {
-        waiters.close()
-        tickets.close()
-        observers.close()
-        takeovers.close()
-        handles.close()
+    func close(because cause: ShutdownCause) {
+        waiters.close(because: cause)
+        tickets.close(because: cause)
+        observers.close(because: cause)
+        takeovers.close(because: cause)
+        handles.close(because: cause)
         leases.close()
     }
 }

@@ -48,9 +48,9 @@ final class HandleDriver {
         if !call.releases { finish(call, with: .failure(.cancelledWait(call.request.terms.nameStrings))) }
     }
 
-    func close() {
+    func close(because cause: ShutdownCause) {
         for (_, call) in calls.sorted(by: { $0.key < $1.key }) {
-            finish(call, with: .failure(.closedClient(call.request.terms.nameStrings)))
+            finish(call, with: .failure(cause.error(for: call.request.terms.nameStrings)))
         }
     }
 

@@ -43,8 +43,8 @@ final class LeaderWatchDriver {
         if let watch = watches.first(where: { $0.id == id }) { end(watch, with: LockError.cancelledWait) }
     }
 
-    func close() {
-        for watch in watches { end(watch, with: LockError.closedClient) }
+    func close(because cause: ShutdownCause) {
+        for watch in watches { end(watch, with: cause.error(for:)) }
     }
 
     private func end(_ watch: Watch, with error: ([String]) -> LockError) {

@@ -42,6 +42,7 @@ package actor LockEngine {
     private var state = State.new
     private nonisolated let lastID = Atomic<LockRequest.ID>(0)
     private nonisolated let waiting: Counter = Counter()
+    private nonisolated let firstCause = OutlinedMutex<ShutdownCause?>(nil)
 
     /// `report` is called on the reactor, and must only pass the event on.
     package init(
@@ -54,6 +55,9 @@ package actor LockEngine {
 
     /// How many requests have not been answered.
     package nonisolated var waiterCount: Int { waiting.count.load(ordering: .relaxed) }
+
+    /// Why the engine has closed. It has no meaning while the engine is open.
+    nonisolated var shutdownCause: ShutdownCause { firstCause.withLock { $0 } ?? .requested }
 
     // MARK: Requests, from any thread
 
@@ -128,7 +132,9 @@ package actor LockEngine {
                 waiting.count.wrappingSubtract(1, ordering: .relaxed)
                 jobs.afterIteration { completion(result) }
             }
-            guard let session = open() else { return answer(.failed(.closedClient(request.terms.nameStrings))) }
+            guard let session = open() else {
+                return answer(.failed(shutdownCause.error(for: request.terms.nameStrings)))
+            }
             session.admit(request, completion: answer)
         case .release(let id, _, _, .confirmed, let completion):
             let answer = { (result: ReleaseResult) in jobs.afterIteration { completion(result) } }
@@ -147,10 +153,12 @@ package actor LockEngine {
             guard let session, let wait else { return answer(session?.detach(id) ?? .ended) }
             session.detach(id, repairingUntil: runtime.timers.now + wait, completion: answer)
         case .find(let request, let releases, let completion):
-            guard let session = open() else { return completion(.failure(.closedClient(request.terms.nameStrings))) }
+            guard let session = open() else {
+                return completion(.failure(shutdownCause.error(for: request.terms.nameStrings)))
+            }
             session.handles.admit(request, releases: releases) { result in jobs.afterIteration { completion(result) } }
         case .leader(let name, let question, let id, let completion):
-            guard let session = open() else { return completion(.failure(.closedClient([name.string]))) }
+            guard let session = open() else { return completion(.failure(shutdownCause.error(for: [name.string]))) }
             session.observers.add(id, name, question) { answer in jobs.afterIteration { completion(answer) } }
         case .cancel(let id): session?.cancel(id)
         }
@@ -208,8 +216,11 @@ package actor LockEngine {
     /// Bodies are cancelled and given ``RedisLocks/Configuration/shutdownGrace`` to end. The keys of those that do not
     /// are left to expire, because the body may still be working under them.
     ///
-    /// - Parameter waitsForAllHolders: whether leases without a body get that time, too, instead of being released.
-    package func close(waitsForAllHolders: Bool = false) async {
+    /// - Parameters:
+    ///   - cause: what the errors of later requests say. Only that of the first call counts.
+    ///   - waitsForAllHolders: whether leases without a body get that time, too, instead of being released.
+    package func close(because cause: ShutdownCause = .requested, waitsForAllHolders: Bool = false) async {
+        firstCause.withLock { $0 = $0 ?? cause }
         if case .closing(let session, let callers) = state {
             if !waitsForAllHolders { session.leases.releaseThoseWithoutBody() }
             return await withCheckedContinuation { state = .closing(session, callers + [$0]) }
@@ -234,7 +245,7 @@ package actor LockEngine {
     private func beginClosing(waitsForAllHolders: Bool = false) -> EngineSession? {
         guard case .running(let session) = state else { return nil }
         state = .closing(session, [])
-        session.close()
+        session.close(because: shutdownCause)
         if !waitsForAllHolders { session.leases.releaseThoseWithoutBody() }
         return session
     }

@@ -48,10 +48,10 @@ final class ResumeDriver {
         takeover.completion(.failed(error.describingHandle(mayBeSpent: takeover.mayBeSpent)))
     }
 
-    func close() {
+    func close(because cause: ShutdownCause) {
         for takeover in inOrder {
             takeover.attempt?.abandon(isClosing: true)
-            let error: LockError = .closedClient(takeover.request.terms.nameStrings)
+            let error: LockError = cause.error(for: takeover.request.terms.nameStrings)
             takeover.completion(.failed(error.describingHandle(mayBeSpent: takeover.mayBeSpent)))
         }
         takeovers = [:]

@@ -66,12 +66,12 @@ final class TicketDriver {
         if let waiter = waiters[id] { fail(waiter, .cancelledWait(waiter.terms.nameStrings)) }
     }
 
-    func close() {
+    func close(because cause: ShutdownCause) {
         byName = [:]
         // Withdraw the newest tickets first, so that no ticket is admitted only to leave.
         for waiter in inOrder.reversed() {
             waiter.attempt.take()?.abandon(isClosing: true)
-            fail(waiter, .closedClient(waiter.terms.nameStrings))
+            fail(waiter, cause.error(for: waiter.terms.nameStrings))
         }
     }
 

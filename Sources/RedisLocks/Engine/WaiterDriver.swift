@@ -77,10 +77,10 @@ final class WaiterDriver {
         if let waiter = waiters[id] { fail(waiter, .cancelledWait(waiter.terms.nameStrings)) }
     }
 
-    func close() {
+    func close(because cause: ShutdownCause) {
         for waiter in inOrder {
             waiter.attempt?.abandon(isClosing: true)
-            answer(waiter, .failed(.closedClient(waiter.terms.nameStrings)))
+            answer(waiter, .failed(cause.error(for: waiter.terms.nameStrings)))
         }
         queue = WaitQueue()
     }

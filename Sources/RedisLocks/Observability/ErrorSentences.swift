@@ -1,9 +1,5 @@
 /// The engine's failures as sentences.
 extension LockError {
-    static func closedClient(_ names: [String]) -> LockError {
-        LockError(.closed, "The lock client was shut down; make a new one to go on.", names: names)
-    }
-
     static func cancelledWait(_ names: [String]) -> LockError {
         LockError(.cancelled, "The task was cancelled while it waited for the lock \(names.quoted).", names: names)
     }

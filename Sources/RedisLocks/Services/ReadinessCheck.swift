@@ -48,7 +48,7 @@ private struct ReadinessCheck {
         let reports: [NodeReport]? = await client.engine.withNodes { nodes, done in
             done(nodes.reports(nodes.quorum.nodes.map { nodes.health.trouble(at: $0) ?? .timedOut }))
         }
-        guard let reports else { return .closedClient([name]) }
+        guard let reports else { return client.engine.shutdownCause.error(for: [name]) }
         return .outage("The servers have granted no lock within \(timeout.inSeconds).", names: [name], nodes: reports)
     }
 }

@@ -20,7 +20,7 @@ struct ServiceLoop: Sendable {
     func run(_ step: () async throws -> Void, longestPause: () -> Duration = { longestWait }) async throws {
         try await repeatUntilOver(step, longestPause)
         // A group reports the first service that ends, and that may be this one.
-        if let error = client.startupError.withLock({ $0 }) { throw error }
+        if case .failedStart(let error) = client.engine.shutdownCause { throw error }
     }
 
     private func repeatUntilOver(_ step: () async throws -> Void, _ longestPause: () -> Duration) async throws {

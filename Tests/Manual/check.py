@@ -15,6 +15,8 @@ from urllib.parse import unquote
 FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 EXCERPT = re.compile(r"// (Examples/\S+)\n")
 WARNING = re.compile(r":\d+:\d+: warning: ")
+# The project does not depend on Vapor, so these blocks cannot be type-checked.
+ONLY_PARSED = Path("docs/reference/vapor.md")
 SKIPPED = re.compile(r"^\.build|^\.git$|^node_modules$")
 
 
@@ -114,6 +116,13 @@ def compile_block(code, folder, swiftc):
     return run(*swiftc, "-emit-sil", "-o", folder / "main.sil", main)
 
 
+def parse_block(code, folder):
+    folder.mkdir()
+    main = folder / "main.swift"
+    main.write_text(code, encoding="utf-8")
+    return run("swiftc", "-swift-version", "6", "-parse", main)
+
+
 def reference_examples(module: Path) -> str:
     """Joins a module's examples into one program, which compiles much faster than one program for each."""
     functions: list[str] = []
@@ -146,7 +155,10 @@ def blocks(work, options):
     if not found:
         yield "README.md", "no Swift block was found"
     for number, (page, block) in enumerate(found):
-        yield place(page, block), compile_block(block[2], work / str(number), swiftc)
+        if page == ONLY_PARSED:
+            yield place(page, block), parse_block(block[2], work / str(number))
+        else:
+            yield place(page, block), compile_block(block[2], work / str(number), swiftc)
 
 
 def main():

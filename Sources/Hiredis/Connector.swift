@@ -7,16 +7,12 @@ final class Connector: LinkDelegate {
     private enum State {
         case idle
         case resolving
-        case connecting(Link)
-        case shakingHands(Link, Handshake)
+        case connecting(AddressRace)
         case ready(Link, since: Instant)
         case backingOff
         case refused(RedisError, until: Instant)
         case closed
     }
-
-    /// More addresses than this would leave none of them a fair share of the connect timeout.
-    private static let maximumAddresses = 8
 
     /// The URL, with the endpoint and the credentials of the current attempt.
     private var url: RedisURL
@@ -37,14 +33,11 @@ final class Connector: LinkDelegate {
     private var backOff: BackOff
     private var timer: TimerID?
     private var attemptDeadline = Instant.now
-    private var addresses: ArraySlice<LinkAddress> = []
-    private var lastError: RedisError?
     /// How many handshakes have succeeded.
     private(set) var generation: UInt64 = 0
     private(set) var health = RedisHealth.idle
     /// How long the last handshake took: a round trip plus the server's processing time.
     private(set) var latency: Duration = .zero
-    private var handshakeStart = Instant.now
     /// The latest transient failure since a connection was last ready.
     private var lastFailure: RedisError?
     /// For how many consecutive iterations timeouts have been postponed because of unread input.
@@ -77,7 +70,7 @@ final class Connector: LinkDelegate {
         case .refused(let error, let until):
             guard reactor.now >= until else { return error }
             startAttempt()
-        case .resolving, .connecting, .shakingHands, .ready, .backingOff, .closed: break
+        case .resolving, .connecting, .ready, .backingOff, .closed: break
         }
         return nil
     }
@@ -88,13 +81,6 @@ final class Connector: LinkDelegate {
     var location: String { url.location }
     var readyLink: Link? { if case .ready(let link, _) = state { link } else { nil } }
     var isReady: Bool { readyLink != nil }
-
-    var currentLink: Link? {
-        switch state {
-        case .connecting(let link), .shakingHands(let link, _), .ready(let link, _): link
-        case .idle, .resolving, .backingOff, .refused, .closed: nil
-        }
-    }
 
     /// Whether timeouts should wait another iteration because there is unread input; an iteration reads only 16 KiB. The number of
     /// iterations is limited, so that a server that never stops sending cannot postpone timeouts for ever.
@@ -118,9 +104,8 @@ final class Connector: LinkDelegate {
         backOff.reset()
         switch state {
         case .ready: replace(because: error)
-        case .resolving, .connecting, .shakingHands, .backingOff:
-            currentLink?.close()
-            abandonLookups()
+        case .resolving, .connecting, .backingOff:
+            disconnect()
             startAttempt()
         case .idle, .refused, .closed: break
         }
@@ -142,8 +127,7 @@ final class Connector: LinkDelegate {
     /// Lets go of the connection, or of the attempt at one: nobody needs it any more.
     func release() {
         if case .closed = state { return }
-        currentLink?.close()
-        abandonLookups()
+        disconnect()
         cancelTimer()
         state = .idle
         setHealth(.idle)
@@ -152,8 +136,7 @@ final class Connector: LinkDelegate {
     func close(by owner: any ConnectorOwner) {
         if case .closed = state { return }
         self.owner = owner
-        currentLink?.close()
-        abandonLookups()
+        disconnect()
         cancelTimer()
         state = .closed
         setHealth(.closed)
@@ -164,7 +147,6 @@ final class Connector: LinkDelegate {
 
     private func startAttempt() {
         setHealth(.connecting)
-        lastError = nil
         attemptDeadline = reactor.now + configuration.connectTimeout
         state = .resolving
         setTimer(at: attemptDeadline) { [location] in
@@ -208,14 +190,15 @@ final class Connector: LinkDelegate {
     }
 
     private func findAddresses() {
-        switch url.endpoint {
-        case .unix(let path): tryAddresses([.unix(path: path)])
-        case .tcp(let host, let port) where Resolver.isNumeric(host):
-            tryAddresses([.tcp(address: host, port: port)])
-        case .tcp(let host, let port):
-            setTimer(at: attemptDeadline) { self.unresolvedError }
-            question = resolver.resolve([host]) { self.resolved($0[host], port: port) }
-        }
+        guard let host = url.unresolvedHost else { return race([url]) }
+        setTimer(at: attemptDeadline) { [url] in url.lookupTimeout }
+        question = resolver.resolve([host]) { self.resolved($0[host]) }
+    }
+
+    private func disconnect() {
+        readyLink?.close()
+        if case .connecting(let race) = state { race.cancel() }
+        abandonLookups()
     }
 
     private func abandonLookups() {
@@ -226,59 +209,31 @@ final class Connector: LinkDelegate {
         credentialsRequest.take()?.abandon()
     }
 
-    private func resolved(_ result: Result<[String], Resolver.LookupFailure>?, port: Int) {
+    private func resolved(_ result: Result<[String], Resolver.LookupFailure>?) {
         guard case .resolving = state, let result else { return }
         question = nil
-        switch result {
-        case .success(let found):
-            tryAddresses(found.prefix(Self.maximumAddresses).map { .tcp(address: $0, port: port) })
-        case .failure(let failure):
-            fail(RedisError(.resolutionFailed, "Could not find the address of \(location): \(failure.text)."))
+        switch url.addresses(from: result) {
+        case .success(let addresses): race(addresses)
+        case .failure(let error): fail(error)
         }
     }
 
-    private func tryAddresses(_ addresses: [LinkAddress]) {
-        self.addresses = addresses[...]
-        tryNextAddress()
-    }
-
-    /// Each address gets an equal share of what is left of the attempt's time.
-    private func tryNextAddress() {
+    private func race(_ addresses: [RedisURL]) {
         cancelTimer()
-        let share = (attemptDeadline - reactor.now) / max(addresses.count, 1)
-        guard let address = addresses.popFirst(), share > .zero else {
-            return fail(
-                lastError ?? RedisError(.connectTimedOut, "Connecting to \(location) took too long."))
+        let race = AddressRace(
+            addresses, until: attemptDeadline, configuration: configuration, preamble: preamble, reactor: reactor)
+        state = .connecting(race)
+        race.start { result in
+            switch result {
+            case .success(let winner): self.becomeReady(winner.link, latency: winner.latency)
+            case .failure(let error): self.fail(error)
+            }
         }
-        let link = Link(
-            configuration: configuration, location: location, peer: url.tlsPeer, reactor: reactor, delegate: self)
-        state = .connecting(link)
-        let hint = url.tls == nil ? "" : "; does it speak TLS on this port?"
-        setTimer(at: reactor.now + share) { [location, configuration] in
-            RedisError(
-                .connectTimedOut,
-                "\(location) did not answer within \(configuration.connectTimeout) (`connectTimeout`)\(hint).")
-        }
-        do throws(RedisError) {
-            try link.connect(to: address, keepalive: configuration.keepalive)
-        } catch {
-            attemptFailed(error)
-        }
-    }
-
-    /// One address did not work. After a permanent refusal by the server, the others are not tried.
-    private func attemptFailed(_ error: RedisError) {
-        currentLink?.close()
-        // Prefer a server's own error, which is more informative than a failure to reach another address.
-        if lastError == nil || error.serverError != nil || error.code == .refused { lastError = error }
-        if error.isPermanent { return fail(error) }
-        tryNextAddress()
     }
 
     private func fail(_ error: RedisError) {
         cancelTimer()
         abandonLookups()
-        addresses = []
         var error: RedisError = recording(error)
         if let caveat = endpoints.caveat { error = error.appending(caveat) }
         enterBackOff(after: error)
@@ -317,37 +272,16 @@ final class Connector: LinkDelegate {
 
     // MARK: The link
 
-    func linkDidConnect(_ link: Link) {
-        guard case .connecting(let current) = state, current === link else { return }
-        let handshake = Handshake(url: url, clientName: configuration.clientName, preamble: preamble)
-        state = .shakingHands(link, handshake)
-        handshakeStart = reactor.now
-        for command in handshake.commands { _ = link.send(command) }
-    }
+    func linkDidConnect(_ link: Link) {}
 
     func link(_ link: Link, didReceive value: RedisValue) {
-        if link === readyLink {
-            owner?.connectorDidReceive(value)
-            return
-        }
-        switch state {
-        case .shakingHands(let current, var handshake) where current === link:
-            let progress = handshake.receive(value, from: location)
-            state = .shakingHands(link, handshake)
-            switch progress {
-            case .more: break
-            case .done: becomeReady(link)
-            case .failed(let error): attemptFailed(error)
-            }
-        default: break
-        }
+        if link === readyLink { owner?.connectorDidReceive(value) }
     }
 
-    private func becomeReady(_ link: Link) {
-        cancelTimer()
-        addresses = []
+    private func becomeReady(_ link: Link, latency: Duration) {
+        link.handOver(to: self)
         generation += 1
-        latency = reactor.now - handshakeStart
+        self.latency = latency
         lastFailure = nil
         if configuration.provesLogin { configuration.logins?.hasLoggedIn = true }
         configuration.logins?.succeeded(at: location)
@@ -357,12 +291,7 @@ final class Connector: LinkDelegate {
     }
 
     func link(_ link: Link, didFail error: RedisError) {
-        switch state {
-        case .connecting(let current) where current === link: attemptFailed(error)
-        case .shakingHands(let current, _) where current === link: attemptFailed(error)
-        case .ready(let current, _) where current === link: lose(error)
-        default: break
-        }
+        if link === readyLink { lose(error) }
     }
 
     private func lose(_ error: RedisError) {
@@ -385,8 +314,7 @@ final class Connector: LinkDelegate {
         cancelTimer()
         timer = reactor.schedule(at: deadline) {
             self.timer = nil
-            if case .resolving = self.state { return self.fail(error()) }
-            self.attemptFailed(error())
+            self.fail(error())
         }
     }
 
@@ -397,11 +325,6 @@ final class Connector: LinkDelegate {
 }
 
 extension Connector {
-    /// The error for a timeout during name resolution.
-    private var unresolvedError: RedisError {
-        RedisError(.resolutionFailed, "The name service did not find \(location) in time.")
-    }
-
     /// The error for a request whose deadline has passed.
     func timeOutError(of request: Request) -> RedisError {
         if request.sentAt != nil {
@@ -410,7 +333,7 @@ extension Connector {
         }
         if let lastFailure, lastFailure.isLoginOutage { return lastFailure }
         // Blame a running lookup only if the previous failure, if any, was also one of name resolution.
-        if question != nil, lastFailure == nil || lastFailure?.code == .resolutionFailed { return unresolvedError }
+        if question != nil, lastFailure == nil || lastFailure?.code == .resolutionFailed { return url.lookupTimeout }
         guard case .backingOff(_, let reason) = health else {
             return RedisError(.timedOut, "\(request.name) could not be sent to \(location) in time.")
         }

@@ -15,6 +15,8 @@ struct Handshake {
     }
 
     private(set) var commands: [RedisCommand] = []
+    /// The last reply, if it was an error that has not ended the handshake. A server may send one before it closes.
+    private(set) var lastRefusal: RedisServerError?
     private var steps: [Step] = []
     private var received = 0
     private var preambleReplies: [RedisValue] = []
@@ -47,10 +49,13 @@ struct Handshake {
         guard received < steps.count else { return .failed(RedisError(.protocolViolation, "\(server) replied twice.")) }
         let step = steps[received]
         received += 1
+        lastRefusal = value.serverError.map(withoutPassword)
         switch step {
         case .required(let name):
-            if let error = value.serverError {
-                return .failed(.refusal(of: name, by: server, withoutPassword(error)).concerningLogin)
+            if let error = lastRefusal {
+                let refusal: RedisError = .refusal(of: name, by: server, error)
+                // A server that is full, busy or loading has said nothing about the login.
+                return .failed(error.outcome == .notApplied ? refusal : refusal.concerningLogin)
             }
         case .optional(let name):
             if let error = value.serverError, concernsConnection(error) {
@@ -59,16 +64,20 @@ struct Handshake {
         case .preamble: preambleReplies.append(value)
         }
         guard received == steps.count else { return .more }
-        return preamble.verify(preambleReplies).map { .failed($0) } ?? .done
+        guard let error = preamble.verify(preambleReplies) else { return .done }
+        return .failed(url.address.map { error.appending("The address was \($0).") } ?? error)
     }
 
     /// A server or a proxy may echo the password in any form. So a known message is replaced with our own copy of it,
     /// and any other message is reduced to its error code, if that code is known.
     private func withoutPassword(_ error: RedisServerError) -> RedisServerError {
         guard let password = url.password, !password.isEmpty else { return error }
-        if let sentence = Self.sentences.first(where: error.message.hasPrefix) { return RedisServerError(sentence) }
         let isKnown = error.code != "ERR" && error.outcome != .ambiguous
-        return RedisServerError("\(isKnown ? error.code : "ERR") (not shown: the rest may repeat the password)")
+        var shown = RedisServerError(
+            Self.sentences.first(where: error.message.hasPrefix)
+                ?? "\(isKnown ? error.code : "ERR") (not shown: the rest may repeat the password)")
+        shown.isShortened = ![shown.message, shown.message + "."].contains(error.message)
+        return shown
     }
 
     private static let sentences = [
@@ -79,6 +88,10 @@ struct Handshake {
         "ERR wrong number of arguments", "ERR max number of clients reached", "ERR DB index is out of range",
         "ERR invalid DB index", "ERR SELECT is not allowed in cluster mode",
         "LOADING Redis is loading the dataset in memory", "DENIED Redis is running in protected mode",
+        "LOADING Valkey is loading the dataset in memory", "DENIED Running in protected mode",
+        "ERR max number of clients + cluster connections reached",
+        "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE",
+        "BUSY Valkey is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE",
         // These come from Azure, ElastiCache, Memorystore and Envoy.
         "WRONGPASS invalid username-password pair", "ERR IAM Authentication service is not available",
         "ERR Exceeded limit of IAM Authentication requests", "ERR (ERR_IAM_EXHAUSTED)", "ERR (ERR_IAM_OTHER)",
@@ -86,6 +99,6 @@ struct Handshake {
     ]
 
     private func concernsConnection(_ error: RedisServerError) -> Bool {
-        error.isAuthenticationFailure || error.code == "DENIED" || error.message.hasPrefix("ERR max number of clients")
+        error.isAuthenticationFailure || error.code == "DENIED" || error.isOfFullServer
     }
 }

@@ -52,6 +52,8 @@ final class Link: ReadinessHandler {
     private var forgetsUnsent = true
     /// The time of the last read, by which the current reply had arrived. It saves reading the clock for each reply.
     private(set) var lastRead = Instant.now
+    /// The first byte that the server has sent.
+    private(set) var firstByte: UInt8?
     /// How often bytes were handed to the socket: for tests of how commands are gathered.
     private(set) var writeCount = 0
 
@@ -97,6 +99,9 @@ final class Link: ReadinessHandler {
         // The socket becomes writable when the attempt to connect has finished.
         reactor.setInterest(.writable, of: watch)
     }
+
+    /// Sends all further events to `delegate`.
+    func handOver(to delegate: any LinkDelegate) { self.delegate = delegate }
 
     /// Hands one command to the socket layer; it leaves at the end of this iteration, or before it when there are many.
     /// Returns false when the link is gone.
@@ -197,6 +202,7 @@ final class Link: ReadinessHandler {
     /// Delivers all replies that are complete with these bytes.
     private func parse(_ bytes: UnsafeRawBufferPointer) {
         lastRead = .now
+        if firstByte == nil { firstByte = bytes.first }
         guard !isClosed, let context else { return }
         // If this runs out of memory, `redisReaderGetReply` reports it below.
         redisReaderFeed(context.pointee.reader, bytes.baseAddress?.assumingMemoryBound(to: CChar.self), bytes.count)
@@ -288,7 +294,9 @@ final class Link: ReadinessHandler {
     }
 
     private func endedTooEarly() {
-        fail(RedisError(.connectFailed, "\(location) ended the connection during the TLS handshake."))
+        let remedy: String =
+            "Check its log, and `rejected_connections` in `INFO stats`: with TLS, Redis gives no reason at `maxclients`."
+        fail(RedisError(.connectFailed, "\(location) ended the connection during the TLS handshake. \(remedy)"))
     }
 
     /// Like `redis_locks_flush`. Encrypts in chunks, because OpenSSL's buffer stays as large as the largest write.

@@ -36,6 +36,8 @@ package struct RedisConfiguration: Sendable {
     package var endpoints: (any EndpointProvider)?
     /// Finds a host's addresses; tests have their own.
     package var lookup: Resolver.Lookup = Resolver.systemLookup
+    /// Shared by all copies of this configuration.
+    let tlsAdvisor = TLSAdvisor()
 
     package init() {}
 

@@ -75,7 +75,7 @@ package final class RedisConnection {
     package private(set) var roundTrip: RoundTrip?
 
     /// The present link, for tests.
-    var link: Link? { connector.currentLink }
+    var link: Link? { connector.readyLink }
 
     // MARK: Commands
 
@@ -96,7 +96,7 @@ package final class RedisConnection {
     /// Hands what was submitted in this turn to the socket now, not at the end of the turn.
     package func hurry() {
         reactor.checkIsolated()
-        connector.currentLink?.hurry()
+        connector.readyLink?.hurry()
     }
 
     /// Completes the command with `cancelled`, at once. If it was sent, the server executes it all the same.
@@ -233,7 +233,10 @@ package final class RedisConnection {
             !request.isAbandoned
         {
             regainedScripts = []
-            guard queue.isBlocked else { return _ = send(request, at: reactor.now) }
+            guard queue.isBlocked else {
+                _ = send(request, at: reactor.now)
+                return
+            }
             queue.appendUnsent(request)
             return waitForConnection(request)
         }

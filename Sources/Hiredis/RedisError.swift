@@ -120,9 +120,31 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
                     + "Cluster has only database 0, unless it runs Valkey 9 or later with `cluster-databases`.",
                 serverError: error)
         }
-        if error.outcome == .misconfigured {
-            return RedisError(.refused, "\(server) refused \(step): \(words).", serverError: error)
+        if error.isOfFullServer {
+            return RedisError(
+                .connectFailed,
+                "\(server) turned the connection away: \(words). Close clients that you do not need, or raise "
+                    + "`maxclients` on the server.", serverError: error)
         }
-        return RedisError(.connectFailed, "\(server) is not ready (\(step)): \(words).", serverError: error)
+        if error.code == "DENIED", words.contains("protected mode") {
+            return RedisError(
+                .refused,
+                "\(server) turned the connection away, because it is in protected mode (DENIED). Give it a password "
+                    + "with `requirepass`, or set `protected-mode no` if only trusted machines can reach it.",
+                serverError: error)
+        }
+        let (code, event): (Code, String) =
+            switch error.outcome {
+            case .misconfigured: (.refused, "refused \(step)")
+            case .notApplied: (.connectFailed, "is not ready")
+            case .ambiguous: (.connectFailed, "responded to \(step) with an error")
+            }
+        return RedisError(code, "\(server) \(event): \(error.sentence)", serverError: error)
+    }
+
+    /// The error for a server that has used up its time.
+    static func silence(_ code: Code, of server: RedisURL, for time: Duration) -> RedisError {
+        let milliseconds: Double = max(time / .milliseconds(1), 0).rounded()
+        return RedisError(code, "\(server.location) did not answer within \(milliseconds / 1000) seconds.")
     }
 }

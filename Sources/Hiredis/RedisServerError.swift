@@ -17,12 +17,16 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
     package let message: String
     /// The commands on the line of a script at which the server has refused one.
     package var refusedInScript: [String] = []
+    /// Whether ``message`` lacks a part of the reply, because that was too long or may be secret.
+    var isShortened: Bool = false
 
     package static let maximumLength = 256
 
     /// - Parameter line: the reply's bytes, without the leading `-`. Whatever could break a log line becomes `?`.
     package init(line: some Sequence<UInt8>) {
-        var text = line.prefix(Self.maximumLength).map { (0x20...0x7E).contains($0) ? $0 : UInt8(ascii: "?") }
+        let start: [UInt8] = Array(line.prefix(Self.maximumLength + 1))
+        isShortened = start.count > Self.maximumLength
+        var text = start.prefix(Self.maximumLength).map { (0x20...0x7E).contains($0) ? $0 : UInt8(ascii: "?") }
         if text.isEmpty { text = Array("ERR".utf8) }
         message = Self.withoutArguments(Self.unwrapped(String(decoding: text, as: UTF8.self)))
         code = String(message.prefix { $0 != " " })
@@ -50,6 +54,15 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
 
     package var description: String { message }
 
+    /// The message with one full stop, and with advice on how to read what it lacks.
+    var sentence: String {
+        let sentence: String = message.hasSuffix(".") ? message : message + "."
+        return isShortened ? sentence + " To read the whole response, connect with redis-cli." : sentence
+    }
+
+    /// Whether the server has reached `maxclients`.
+    var isOfFullServer: Bool { message.hasPrefix("ERR max number of clients") }
+
     /// Whether the server is a replica, most likely a demoted master, which keeps its clients connected.
     package var isOfReplica: Bool { ["READONLY", "MASTERDOWN", "REDIRECT"].contains(code) }
 
@@ -72,7 +85,7 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
 
     /// `ERR` says nothing; the text that follows is all there is to go by.
     private var genericOutcome: RedisOutcome {
-        if message.hasPrefix("ERR max number of clients") { return .notApplied }
+        if isOfFullServer { return .notApplied }
         let misconfigurations = [
             "ERR unknown command", "ERR unknown subcommand", "ERR Unknown subcommand", "ERR wrong number of arguments",
             "ERR invalid password", "ERR AUTH ", "ERR Client sent AUTH", "ERR DB index", "ERR invalid DB index",

@@ -34,6 +34,8 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
 
     /// The first address.
     package internal(set) var endpoint: Endpoint
+    /// The IP address to connect to, if the host is a name that has been looked up. Certificates must match the name.
+    var address: String?
     package internal(set) var topology = Topology.server
     var furtherSeeds: [Endpoint] = []
     package internal(set) var user: String?
@@ -103,12 +105,14 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
 
     package var customMirror: Mirror { Mirror(self, children: ["description": description]) }
 
-    /// The host and port, or the path.
+    /// The host and port, or the path. If the host has been looked up, its address follows in parentheses.
     package var location: String {
-        switch endpoint {
-        case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-        case .unix(let path): path
-        }
+        let place: String =
+            switch endpoint {
+            case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+            case .unix(let path): path
+            }
+        return address.map { "\(place) (\($0))" } ?? place
     }
 
     /// The peer that an encrypted connection must verify.

@@ -22,6 +22,12 @@ package final class ByteRelay: Sendable {
         loop = try Loop(listener: listener, target: target)
     }
 
+    /// Listens on the given port of 127.0.0.`host`.
+    package init(to target: UInt16, host: UInt8, port: UInt16) throws {
+        self.port = port
+        loop = try Loop(listener: LoopbackPort.listen(host: host, port: port), target: target)
+    }
+
     deinit {
         stop()
     }

@@ -25,6 +25,18 @@ package enum LoopbackPort {
     /// A listening socket and its port.
     static func listen() throws(TestSupportError) -> (socket: CInt, port: UInt16) {
         let (socket, port) = try bindNext(1)
+        return (try listen(on: socket), port)
+    }
+
+    /// A socket that listens on 127.0.0.`host`. macOS has only the host 1.
+    static func listen(host: UInt8, port: UInt16) throws(TestSupportError) -> CInt {
+        guard let socket = try openSocket(POSIX.streamSocket, at: port, host: host, by: bind) else {
+            throw .system("bind")
+        }
+        return try listen(on: socket)
+    }
+
+    private static func listen(on socket: CInt) throws(TestSupportError) -> CInt {
         #if canImport(Darwin)
             let status = Darwin.listen(socket, 512)
         #else
@@ -34,7 +46,7 @@ package enum LoopbackPort {
             defer { close(socket) }
             throw .system("listen")
         }
-        return (socket, port)
+        return socket
     }
 
     /// A socket that is connected to a port; `nil` when nobody listens there.
@@ -42,11 +54,11 @@ package enum LoopbackPort {
         try openSocket(POSIX.streamSocket, at: port, by: connect)
     }
 
-    static func address(_ port: UInt16) -> sockaddr_in {
+    static func address(_ port: UInt16, host: UInt8 = 1) -> sockaddr_in {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = port.bigEndian
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
+        address.sin_addr.s_addr = (0x7F00_0000 + UInt32(host)).bigEndian
         return address
     }
 
@@ -63,10 +75,10 @@ package enum LoopbackPort {
 
     /// A new socket after `call`, which is `bind` or `connect`; `nil` if that fails.
     fileprivate static func openSocket(
-        _ type: CInt, at port: UInt16, by call: (CInt, UnsafePointer<sockaddr>?, socklen_t) -> CInt
+        _ type: CInt, at port: UInt16, host: UInt8 = 1, by call: (CInt, UnsafePointer<sockaddr>?, socklen_t) -> CInt
     ) throws(TestSupportError) -> CInt? {
         let socket = try socket(type)
-        let status = withUnsafePointer(to: address(port)) {
+        let status = withUnsafePointer(to: address(port, host: host)) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
                 call(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
             }

@@ -1,0 +1,157 @@
+import Reactor
+
+/// Connects to the first of a server's addresses whose handshake succeeds. Belongs to the Reactor.
+///
+/// An address starts when the one before it has failed, or has used its equal share of the remaining time. Earlier
+/// addresses stay open until the deadline, so a slow server has all of that time.
+final class AddressRace: LinkDelegate {
+    struct Winner {
+        /// Needs a new delegate.
+        let link: Link
+        /// How long the handshake took.
+        let latency: Duration
+    }
+
+    private struct Entrant {
+        let url: RedisURL
+        let link: Link
+        let start: Instant
+        var handshake: Handshake
+        /// `nil` until the server has accepted the connection.
+        var handshakeStart: Instant?
+    }
+
+    private let deadline: Instant
+    private let configuration: RedisConfiguration
+    private let preamble: RedisPreamble
+    private let reactor: Reactor
+    private var completion: ((Result<Winner, RedisError>) -> Void)?
+    private var unstarted: ArraySlice<RedisURL>
+    private var entrants: [Entrant] = []
+    private var latest: Link?
+    private var failures: [RedisError] = []
+    private var startTimer: TimerID?
+    private var deadlineTimer: TimerID?
+
+    /// - Parameter addresses: in the order in which they start; at least one.
+    init(
+        _ addresses: [RedisURL], until deadline: Instant, configuration: RedisConfiguration, preamble: RedisPreamble,
+        reactor: Reactor
+    ) {
+        unstarted = addresses[...]
+        self.deadline = deadline
+        self.configuration = configuration
+        self.preamble = preamble
+        self.reactor = reactor
+    }
+
+    /// - Parameter completion: may be called before this returns.
+    func start(completion: @escaping (Result<Winner, RedisError>) -> Void) {
+        self.completion = completion
+        deadlineTimer = reactor.schedule(at: deadline) { self.timeIsUp() }
+        startNext()
+    }
+
+    /// Closes all connections. The completion is not called afterwards.
+    func cancel() {
+        completion = nil
+        for entrant in entrants { entrant.link.close() }
+        entrants = []
+        for case let timer? in [startTimer.take(), deadlineTimer.take()] { reactor.cancel(timer) }
+    }
+
+    private func startNext() {
+        if let timer = startTimer.take() { reactor.cancel(timer) }
+        let now: Instant = reactor.now
+        guard now < deadline, let url = unstarted.popFirst() else { return }
+        if !unstarted.isEmpty {
+            startTimer = reactor.schedule(at: now + (deadline - now) / (unstarted.count + 1)) { self.startNext() }
+        }
+        let link = Link(
+            configuration: configuration, location: url.location, peer: url.tlsPeer, reactor: reactor, delegate: self)
+        let handshake = Handshake(url: url, clientName: configuration.clientName, preamble: preamble)
+        entrants.append(Entrant(url: url, link: link, start: now, handshake: handshake))
+        latest = link
+        do throws(RedisError) {
+            try link.connect(to: url.linkAddress, keepalive: configuration.keepalive)
+        } catch {
+            drop(link, because: error)
+        }
+    }
+
+    // MARK: The links
+
+    func linkDidConnect(_ link: Link) {
+        guard let index = index(of: link) else { return }
+        entrants[index].handshakeStart = reactor.now
+        for command in entrants[index].handshake.commands { _ = link.send(command) }
+    }
+
+    func link(_ link: Link, didReceive value: RedisValue) {
+        guard let index = index(of: link) else { return }
+        let entrant: Entrant = entrants[index]
+        configuration.tlsAdvisor.noteResponse(from: entrant.url)
+        switch entrants[index].handshake.receive(value, from: entrant.url.location) {
+        case .more: break
+        case .failed(let error): drop(link, because: error)
+        case .done:
+            entrants.remove(at: index)
+            finish(.success(Winner(link: link, latency: reactor.now - (entrant.handshakeStart ?? entrant.start))))
+        }
+    }
+
+    func link(_ link: Link, didFail error: RedisError) {
+        guard let index = index(of: link) else { return }
+        let entrant: Entrant = entrants[index]
+        guard entrant.handshakeStart != nil else { return drop(link, because: error) }
+        let remark: String? =
+            entrant.handshake.lastRefusal.map { "Its last response was: \($0.sentence)" }
+            ?? configuration.tlsAdvisor.advice(for: entrant.url, whoseFirstByteWas: link.firstByte)
+        drop(link, because: remark.map(error.appending) ?? error)
+    }
+
+    private func index(of link: Link) -> Int? { entrants.firstIndex { $0.link === link } }
+
+    // MARK: The end
+
+    /// After a permanent refusal, no further address starts. One that has started since may still win.
+    private func drop(_ link: Link, because error: RedisError) {
+        link.close()
+        entrants.removeAll { $0.link === link }
+        failures.append(error)
+        if error.isPermanent { unstarted = [] }
+        let isLatest: Bool = link === latest
+        if isLatest, error.isPermanent { return finish(.failure(error)) }
+        if entrants.isEmpty, unstarted.isEmpty { return finish(.failure(summary)) }
+        if isLatest { startNext() }
+    }
+
+    private func timeIsUp() {
+        deadlineTimer = nil
+        guard let first = entrants.first?.url ?? unstarted.first else { return finish(.failure(summary)) }
+        failures += entrants.map { .silence(.connectTimedOut, of: $0.url, for: deadline - $0.start) }
+        if failures.isEmpty {
+            failures = [RedisError(.connectTimedOut, "No time was left to connect to \(first.location).")]
+        }
+        var error: RedisError = summary
+        if !error.isPermanent, !error.concernsLogin {
+            error = error.appending("`connectTimeout` is \(configuration.connectTimeout).")
+            if first.tls != nil { error = error.appending("Does the server speak TLS on this port?") }
+        }
+        finish(.failure(error))
+    }
+
+    /// A refused login or setting stands alone. Otherwise, a server's own error leads, and all others follow.
+    private var summary: RedisError {
+        if let refusal = failures.last(where: \.isPermanent) ?? failures.last(where: \.concernsLogin) { return refusal }
+        var others: [RedisError] = failures
+        let lead: RedisError = others.remove(at: others.lastIndex { $0.serverError != nil || $0.code == .refused } ?? 0)
+        return others.reduce(lead) { $0.appending($1.message) }
+    }
+
+    private func finish(_ result: Result<Winner, RedisError>) {
+        let completion = completion
+        cancel()
+        completion?(result)
+    }
+}

@@ -22,7 +22,7 @@ package final class ClusterDiscovery {
     private let timers: any TimerScheduler
     private let fetch: Fetch
     private let patience: Duration
-    private var query: SlotMapQuery?
+    private var query: SlotMapQuery<RedisURL.Endpoint>?
     /// The callers that wait for the planned or running refresh; `nil` while there is no refresh.
     private var waiting: [(RedisError?) -> Void]?
     private var timer: TimerID?
@@ -50,26 +50,10 @@ package final class ClusterDiscovery {
     }
 
     package convenience init(_ url: RedisURL, querier: RedisQuerier, reactor: Reactor) {
+        let fetcher = SlotMapFetcher(querier: querier, reactor: reactor)
         self.init(
-            seeds: url.seeds, fewestMasters: url.topology == .cluster ? 1 : 2,
-            patience: min(querier.timeout / 8, .milliseconds(200)), timers: reactor
-        ) { server, done in
-            querier.ask(server, [RedisCommand("CLUSTER", "SLOTS")]) { result in
-                done(result.flatMap { Self.map(in: $0[0], from: url.at(server)) })
-            }
-        }
-    }
-
-    private static func map(in reply: RedisValue, from server: RedisURL) -> Result<SlotMap, RedisError> {
-        guard let error = reply.serverError else {
-            let nonsense = RedisError(.protocolViolation, "\(server.location) answered CLUSTER SLOTS with no slots.")
-            return SlotMap(reply, from: server.endpoint).map(Result.success) ?? .failure(nonsense)
-        }
-        guard error.message.contains("cluster support disabled") else {
-            return .failure(.refusal(of: "CLUSTER SLOTS", by: server.location, error))
-        }
-        return .failure(
-            RedisError(.refused, "\(server.location) is not a Redis Cluster; use a redis:// URL for it."))
+            seeds: url.seeds, fewestMasters: url.topology == .cluster ? 1 : 2, patience: fetcher.patience,
+            timers: reactor, fetch: fetcher.fetch)
     }
 
     /// Applies a `MOVED` reply, and refreshes the map because slots seldom move alone.

@@ -8,6 +8,7 @@ package final class RedisQuerier {
     private let url: RedisURL
     private let configuration: RedisConfiguration
     private let reactor: Reactor
+    private let hosts: HostLookup
     private var open: [ObjectIdentifier: RedisConnection] = [:]
     private var isClosed = false
 
@@ -22,6 +23,7 @@ package final class RedisQuerier {
         self.url = url
         self.configuration = configuration
         self.reactor = reactor
+        hosts = HostLookup(lookup: configuration.lookup, reactor: reactor)
     }
 
     /// Three quarters of `connectTimeout`: whoever asks may need the rest to connect.
@@ -32,10 +34,28 @@ package final class RedisQuerier {
         _ server: RedisURL.Endpoint, _ commands: [RedisCommand],
         completion: @escaping (Result<[RedisValue], RedisError>) -> Void
     ) {
+        ask(url.at(server), commands, until: reactor.now + timeout, completion: completion)
+    }
+
+    /// Looks a host up, so that each of its addresses can be asked. Only a success may come before this returns.
+    func findAddresses(
+        of host: RedisURL.Endpoint, until deadline: Instant,
+        completion: @escaping (Result<[RedisURL], RedisError>) -> Void
+    ) {
+        // After closing, `ask` reports the failure.
+        guard !isClosed else { return completion(.success([url.at(host)])) }
+        hosts.addresses(of: url.at(host), until: deadline, completion: completion)
+    }
+
+    func ask(
+        _ server: RedisURL, _ commands: [RedisCommand], until deadline: Instant,
+        completion: @escaping (Result<[RedisValue], RedisError>) -> Void
+    ) {
+        let time: Duration = deadline - reactor.now
         let connection: RedisConnection
         do throws(RedisError) {
             guard !isClosed else { throw RedisError(.closed, "The client is closed.") }
-            connection = try RedisConnection(url: url.at(server), configuration: configuration, reactor: reactor)
+            connection = try RedisConnection(url: server, configuration: configuration, reactor: reactor)
         } catch {
             return reactor.atEndOfIteration { completion(.failure(error)) }
         }
@@ -48,11 +68,12 @@ package final class RedisQuerier {
             failure = error
             close()
         }
-        connection.submit(commands, deadline: reactor.now + timeout) { results in
+        connection.submit(commands, deadline: deadline) { results in
             close()
             do throws(RedisError) {
                 completion(.success(try results.map { (result) throws(RedisError) in try result.get() }))
             } catch {
+                if failure == nil, error.code == .timedOut { failure = .silence(.timedOut, of: server, for: time) }
                 completion(.failure((failure ?? error).told(sent: false)))
             }
         }
@@ -60,6 +81,7 @@ package final class RedisQuerier {
 
     package func closeNow() {
         isClosed = true
+        hosts.close()
         let closing = open.values
         open = [:]
         for connection in closing { connection.closeNow() }

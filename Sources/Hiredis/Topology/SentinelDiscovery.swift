@@ -4,17 +4,14 @@ import Reactor
 ///
 /// Guard: it is used on its Reactor only.
 package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
-    private struct Master {
-        let endpoint: RedisURL.Endpoint
-        /// Grows with each failover.
-        let epoch: Int64
-    }
+    private typealias Master = SentinelPoll.Master
 
     /// One question to all Sentinels.
-    private final class Poll {
-        var answers: [Master] = []
-        var failures: [RedisError] = []
+    private final class Round {
+        var poll: SentinelPoll
         var timer: TimerID?
+
+        init(hostCount: Int) { poll = SentinelPoll(hostCount: hostCount) }
     }
 
     /// Called when another server has become the master.
@@ -34,7 +31,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     private let querier: RedisQuerier
     private var subscriber: RedisSubscriber?
     private var master: Master?
-    private var poll: Poll?
+    private var round: Round?
     private var waiting: [(Result<RedisURL.Endpoint, RedisError>) -> Void] = []
     private var planned: TimerID?
     private var isClosed = false
@@ -67,7 +64,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         guard !isClosed, planned == nil else { return }
         planned = reactor.schedule(at: reactor.now + Self.interval) {
             self.planned = nil
-            self.ask()
+            self.askAfresh()
         }
     }
 
@@ -75,53 +72,75 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         isClosed = true
         onSwitch = nil
         waiting = []
-        for case let timer? in [planned.take(), poll.take()?.timer] { reactor.cancel(timer) }
+        for case let timer? in [planned.take(), round.take()?.timer] { reactor.cancel(timer) }
         subscriber.take()?.closeNow()
         querier.closeNow()
     }
 
     // MARK: Asking
 
+    /// A poll that is under way may have been answered before the change that we look for.
+    private func askAfresh() {
+        if round == nil { ask() } else { refresh() }
+    }
+
     private func ask() {
-        guard poll == nil, !isClosed else { return }
-        let poll = Poll()
-        self.poll = poll
-        // Near the end of a failover, only the second command reports the promoted server.
-        let commands = ["MASTER", "GET-MASTER-ADDR-BY-NAME"].map { RedisCommand("SENTINEL", $0, service) }
-        for sentinel in url.seeds {
-            querier.ask(sentinel, commands) { [self] result in
-                guard !isClosed else { return }
-                let location = url.at(sentinel).location
-                switch result.flatMap({ read($0, from: location) }) {
-                case .success(let answer): poll.answers.append(answer)
-                case .failure(let error): poll.failures.append(Self.explained(error, of: location))
+        guard round == nil, !isClosed else { return }
+        let round = Round(hostCount: url.seeds.count)
+        self.round = round
+        let deadline: Instant = reactor.now + querier.timeout
+        for (host, seed) in url.seeds.enumerated() {
+            querier.findAddresses(of: seed, until: deadline) { [self] result in
+                switch result {
+                case .success(let sentinels):
+                    round.poll.expect(sentinels.count, from: host)
+                    for sentinel in sentinels { ask(sentinel, of: host, in: round, until: deadline) }
+                case .failure(let error):
+                    round.poll.record(.failure(error), from: host)
+                    answered(round)
                 }
-                answered(poll)
             }
         }
     }
 
-    private func answered(_ poll: Poll) {
-        if poll !== self.poll || poll.answers.count + poll.failures.count == url.seeds.count { return decide(poll) }
-        guard poll.timer == nil, !poll.answers.isEmpty else { return }
-        poll.timer = reactor.schedule(at: reactor.now + Self.grace) { self.decide(poll) }
+    private func ask(_ sentinel: RedisURL, of host: Int, in round: Round, until deadline: Instant) {
+        // Near the end of a failover, only the second command reports the promoted server.
+        let commands = ["MASTER", "GET-MASTER-ADDR-BY-NAME"].map { RedisCommand("SENTINEL", $0, service) }
+        querier.ask(sentinel, commands, until: deadline) { [self] result in
+            guard !isClosed else { return }
+            let location: String = sentinel.location
+            let response = result.flatMap { read($0, from: location) }.mapError { Self.explained($0, of: location) }
+            round.poll.record(response, from: host, isIPv6: sentinel.address?.contains(":") == true)
+            answered(round)
+        }
     }
 
-    private func decide(_ poll: Poll) {
-        let isLate = poll !== self.poll
-        if let best = poll.answers.max(by: { $0.epoch < $1.epoch }) {
+    private func answered(_ round: Round) {
+        if round !== self.round || round.poll.isComplete { return decide(round) }
+        guard round.timer == nil, round.poll.latest != nil else { return }
+        round.timer = reactor.schedule(at: reactor.now + Self.grace) {
+            round.timer = nil
+            if let epoch = self.master?.epoch, round.poll.isTooEarly(toLower: epoch) { return }
+            self.decide(round)
+        }
+    }
+
+    private func decide(_ round: Round) {
+        let poll: SentinelPoll = round.poll
+        let isLate = round !== self.round
+        if let latest = poll.latest {
             // A majority may lower the epoch, which restarts when Sentinels are set up again. An outdated minority must
             // not lead us back to an old master.
-            let isAgreed = !isLate && poll.answers.count > url.seeds.count / 2
-            if isAgreed || best.epoch > master?.epoch ?? -1 { follow(best) }
+            let isAgreed = !isLate && poll.hasMajority
+            if isAgreed || latest.epoch > master?.epoch ?? -1 { follow(latest) }
             listen()
         }
         guard !isLate else { return }
-        if let timer = poll.timer { reactor.cancel(timer) }
-        self.poll = nil
+        if let timer = round.timer { reactor.cancel(timer) }
+        self.round = nil
         let completions = waiting
         waiting = []
-        let isGuess: Bool = master != nil && poll.answers.isEmpty
+        let isGuess: Bool = master != nil && poll.latest == nil
         caveat = isGuess ? "It may no longer be the master. \(failure(of: poll))" : nil
         // Without Sentinels the last master is the best guess: the handshake checks its role.
         let result = master.map { Result.success($0.endpoint) } ?? .failure(failure(of: poll))
@@ -135,12 +154,10 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         onSwitch?(RedisError(.connectionLost, "The master of \(service) is \(url.at(next.endpoint).location) now."))
     }
 
-    /// The failure is permanent only if all Sentinels refuse, because an unreachable one may know the service.
-    private func failure(of poll: Poll) -> RedisError {
+    private func failure(of poll: SentinelPoll) -> RedisError {
         let reason = poll.failures.first { $0.isPermanent || $0.concernsLogin } ?? poll.failures.first
-        let isPermanent = poll.failures.allSatisfy(\.isPermanent)
         return RedisError(
-            isPermanent ? .refused : .connectFailed,
+            poll.isRefused ? .refused : .connectFailed,
             "No Sentinel reported the master of \(service): \(reason?.message ?? "none answered.")")
     }
 
@@ -184,9 +201,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
             switch event {
             // What was announced before the subscription is lost.
             case .subscribed: self?.refresh()
-            case .message(let text) where text.string?.hasPrefix("\(service) ") == true:
-                // A poll that is under way may have been answered before the switch.
-                if self?.poll == nil { self?.ask() } else { self?.refresh() }
+            case .message(let text) where text.string?.hasPrefix("\(service) ") == true: self?.askAfresh()
             case .message, .interrupted: break
             }
         }

@@ -3,11 +3,13 @@ import Reactor
 /// Gets the slot map from the first of several servers that reports one. Belongs to the Reactor.
 ///
 /// A silent server does not hold up the query: after `patience`, two more servers are asked for each silent one.
-final class SlotMapQuery {
-    private var unasked: ArraySlice<RedisURL.Endpoint>
+final class SlotMapQuery<Server> {
+    typealias Fetch = (Server, @escaping (Result<SlotMap, RedisError>) -> Void) -> Void
+
+    private var unasked: ArraySlice<Server>
     private let patience: Duration
     private let timers: any TimerScheduler
-    private let fetch: ClusterDiscovery.Fetch
+    private let fetch: Fetch
     private var completion: ((Result<SlotMap, RedisError>) -> Void)?
     private var unanswered: Int = 0
     private var timer: TimerID?
@@ -16,8 +18,8 @@ final class SlotMapQuery {
 
     /// - Parameter servers: in the order in which they are asked; at least one.
     init(
-        _ servers: [RedisURL.Endpoint], patience: Duration, timers: any TimerScheduler,
-        fetch: @escaping ClusterDiscovery.Fetch, completion: @escaping (Result<SlotMap, RedisError>) -> Void
+        _ servers: [Server], patience: Duration, timers: any TimerScheduler,
+        fetch: @escaping Fetch, completion: @escaping (Result<SlotMap, RedisError>) -> Void
     ) {
         unasked = servers[...]
         self.patience = patience

@@ -1,4 +1,3 @@
-import Logging
 import Reactor
 import TestSupport
 import Testing
@@ -105,12 +104,7 @@ struct ConnectingErrorTests {
 
     /// Creates a client that cannot resolve any host name.
     private func withoutNameService(_ url: String, _ configuration: RedisLocks.Configuration) throws -> RedisLocks {
-        var factory = try NodeFactory(.node(url), configuration: configuration)
-        factory.connection.lookup = { Resolver.lookUp($0, asksNameService: false) }
-        let reactor = try Reactor()
-        let runtime = LockRuntime(reactor: reactor, timers: reactor) { [factory] in factory.makeNodes(on: reactor) }
-        let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
-        return try RedisLocks(nodes: 1, configuration: configuration, logger: logger, runtime: runtime)
+        try RedisLocks(.node(url), configuration: configuration) { Resolver.lookUp($0, asksNameService: false) }
     }
 
     @Test("A child task inside a lock's body fails at once with `reentrant` if it asks for the same name")

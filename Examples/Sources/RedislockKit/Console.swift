@@ -11,6 +11,13 @@ package enum Console {
         write("redislock: \(sentence)\n", to: STDERR_FILENO)
     }
 
+    /// Does not show the value of the option or variable, because it may have a password.
+    package static func warn(ofInvalidUTF8 setting: String) {
+        complain(
+            "warning: \(setting) is not valid UTF-8, so its invalid bytes are replaced with U+FFFD; values that differ "
+                + "only in such bytes count as the same")
+    }
+
     /// Writes lines to stdout. Returns `errno` if that fails, and 0 otherwise.
     @discardableResult
     package static func print(_ text: String) -> Int32 {
@@ -51,6 +58,11 @@ package enum Console {
     /// The value of an environment variable. An empty value counts as unset and returns `nil`.
     package static func environment(_ name: String) -> String? {
         getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// Whether ``environment(_:)`` has to replace invalid bytes of this variable.
+    static func hasInvalidUTF8(variable name: String) -> Bool {
+        getenv(name).map { String(validatingCString: $0) == nil } ?? false
     }
 }
 

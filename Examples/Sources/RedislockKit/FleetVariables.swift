@@ -18,6 +18,7 @@ package enum FleetVariables {
         do throws(LockError) {
             for key in keys {
                 guard let value = Console.environment(key.variable) else { continue }
+                if Console.hasInvalidUTF8(variable: key.variable) { Console.warn(ofInvalidUTF8: key.variable) }
                 let alone: FleetSettings = try FleetSettings([key: value], nodes: max(urls.count, described.count))
                 let weakens: Bool =
                     lowersGuard(alone, of: urls) || !described.isEmpty && lowersMargin(alone.configuration)

@@ -32,11 +32,13 @@ struct Redislock: ParsableCommand {
     static func main() {
         ThisProcess.stopOnSignals()
         do {
-            var command = try parseAsRoot()
+            let arguments = TypedArguments()
+            var command = try parseAsRoot(arguments.forParser())
             guard let operation = command as? any Operation else {
                 try command.run()
                 exit()
             }
+            arguments.repairedOptions.forEach(Console.warn(ofInvalidUTF8:))
             try operation.prepare().perform()
         } catch let failure as Failure {
             Console.complain(failure.sentence)

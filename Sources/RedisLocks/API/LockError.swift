@@ -392,11 +392,11 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         }
     }
 
-    /// The node's address and its outcome in English, such as `redis://host:6379: held by another for 1.2 s`.
+    /// The node's address and its outcome in English, such as `redis://host:6379: held by another, with 1.2 s left`.
     public var description: String {
         switch outcome {
         case .won: "\(node): granted"
-        case .heldByOther(.some(let remaining)): "\(node): held by another for \(remaining.inSeconds)"
+        case .heldByOther(.some(let remaining)): "\(node): held by another, with \(remaining.inSeconds) left"
         case .heldByOther(.none): "\(node): held by another, without expiry"
         case .quarantined(let remaining):
             "\(node): does not vote for another \(remaining.inSeconds), because it restarted, was emptied or is new"

@@ -114,14 +114,16 @@ final class AddressRace: LinkDelegate {
 
     // MARK: The end
 
-    /// After a permanent refusal, no further address starts. One that has started since may still win.
+    /// A permanent refusal by the latest address ends the race. An earlier one has lost its turn, so it takes two of
+    /// them to keep further addresses from starting.
     private func drop(_ link: Link, because error: RedisError) {
+        guard let index = index(of: link) else { return }
         link.close()
-        entrants.removeAll { $0.link === link }
-        failures.append(error)
-        if error.isPermanent { unstarted = [] }
+        let failure: RedisError = error.seen(at: entrants.remove(at: index).url)
+        failures.append(failure)
         let isLatest: Bool = link === latest
-        if isLatest, error.isPermanent { return finish(.failure(error)) }
+        if isLatest, failure.isPermanent { return finish(.failure(failure)) }
+        if failures.count(where: \.isPermanent) > 1 { unstarted = [] }
         if entrants.isEmpty, unstarted.isEmpty { return finish(.failure(summary)) }
         if isLatest { startNext() }
     }
@@ -141,11 +143,12 @@ final class AddressRace: LinkDelegate {
         finish(.failure(error))
     }
 
-    /// A refused login or setting stands alone. Otherwise, a server's own error leads, and all others follow.
+    /// A refused login or setting stands alone. Otherwise, the most informative error leads, and all others follow.
     private var summary: RedisError {
         if let refusal = failures.last(where: \.isPermanent) ?? failures.last(where: \.concernsLogin) { return refusal }
+        let ranks: [Int] = failures.map(\.informativeness)
         var others: [RedisError] = failures
-        let lead: RedisError = others.remove(at: others.lastIndex { $0.serverError != nil || $0.code == .refused } ?? 0)
+        let lead: RedisError = others.remove(at: ranks.max().flatMap(ranks.firstIndex) ?? 0)
         return others.reduce(lead) { $0.appending($1.message) }
     }
 

@@ -21,8 +21,7 @@ final class Connector: LinkDelegate {
     private let configuration: RedisConfiguration
     private let preamble: RedisPreamble
     private let reactor: Reactor
-    private let resolver: Resolver
-    private var question: Resolver.Question?
+    private let hosts: HostLookup
     private var endpointRequest: EndpointRequest?
     private var reloadRequest: TLSReloadRequest?
     private var credentialsRequest: CredentialsRequest?
@@ -45,14 +44,14 @@ final class Connector: LinkDelegate {
 
     init(
         url: RedisURL, configuration: RedisConfiguration, preamble: RedisPreamble, reactor: Reactor,
-        resolver: Resolver
+        lookup: @escaping Resolver.Lookup
     ) {
         self.url = url
         defaultUser = url.user
         self.configuration = configuration
         self.preamble = preamble
         self.reactor = reactor
-        self.resolver = resolver
+        hosts = HostLookup(lookup: lookup, reactor: reactor)
         endpoints = configuration.endpoints ?? FixedEndpoint(url)
         backOff = BackOff(base: configuration.backOffBase, ceiling: configuration.backOffCeiling)
     }
@@ -190,9 +189,13 @@ final class Connector: LinkDelegate {
     }
 
     private func findAddresses() {
-        guard let host = url.unresolvedHost else { return race([url]) }
-        setTimer(at: attemptDeadline) { [url] in url.lookupTimeout }
-        question = resolver.resolve([host]) { self.resolved($0[host]) }
+        cancelTimer()
+        hosts.addresses(of: url, until: attemptDeadline) { result in
+            switch result {
+            case .success(let addresses): self.race(addresses)
+            case .failure(let error): self.fail(error)
+            }
+        }
     }
 
     private func disconnect() {
@@ -202,24 +205,13 @@ final class Connector: LinkDelegate {
     }
 
     private func abandonLookups() {
-        if let question { resolver.abandon(question) }
-        question = nil
+        hosts.abandon()
         endpointRequest.take()?.abandon()
         reloadRequest.take()?.abandon()
         credentialsRequest.take()?.abandon()
     }
 
-    private func resolved(_ result: Result<[String], Resolver.LookupFailure>?) {
-        guard case .resolving = state, let result else { return }
-        question = nil
-        switch url.addresses(from: result) {
-        case .success(let addresses): race(addresses)
-        case .failure(let error): fail(error)
-        }
-    }
-
     private func race(_ addresses: [RedisURL]) {
-        cancelTimer()
         let race = AddressRace(
             addresses, until: attemptDeadline, configuration: configuration, preamble: preamble, reactor: reactor)
         state = .connecting(race)
@@ -243,7 +235,7 @@ final class Connector: LinkDelegate {
     /// Reports trouble with the login. If the client has logged in before, a refusal is returned as an outage.
     private func recording(_ error: RedisError) -> RedisError {
         guard error.concernsLogin, let logins = configuration.logins, logins.hasLoggedIn else { return error }
-        logins.failed(at: location, because: error.message)
+        logins.failed(at: location, because: error.message, gist: error.gist)
         return error.isPermanent ? error.asLoginOutage : error
     }
 
@@ -333,7 +325,7 @@ extension Connector {
         }
         if let lastFailure, lastFailure.isLoginOutage { return lastFailure }
         // Blame a running lookup only if the previous failure, if any, was also one of name resolution.
-        if question != nil, lastFailure == nil || lastFailure?.code == .resolutionFailed { return url.lookupTimeout }
+        if hosts.isWaiting, lastFailure == nil || lastFailure?.code == .resolutionFailed { return url.lookupTimeout }
         guard case .backingOff(_, let reason) = health else {
             return RedisError(.timedOut, "\(request.name) could not be sent to \(location) in time.")
         }

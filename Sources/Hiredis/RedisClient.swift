@@ -34,7 +34,7 @@ package actor RedisClient {
         do throws(RedisError) {
             connection = try RedisConnection(
                 url: url, configuration: configuration, reactor: self.reactor, preamble: preamble,
-                resolver: Resolver(reactor: self.reactor, lookup: lookup))
+                lookup: lookup)
         } catch {
             if reactor == nil { self.reactor.stop() }
             throw error

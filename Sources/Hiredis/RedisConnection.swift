@@ -42,12 +42,12 @@ package final class RedisConnection {
     ) throws(RedisError) {
         try self.init(
             url: url, configuration: configuration, reactor: reactor, preamble: preamble,
-            resolver: Resolver(reactor: reactor, lookup: configuration.lookup))
+            lookup: configuration.lookup)
     }
 
     init(
         url: RedisURL, configuration: RedisConfiguration, reactor: Reactor, preamble: RedisPreamble,
-        resolver: Resolver
+        lookup: @escaping Resolver.Lookup
     ) throws(RedisError) {
         try configuration.validate()
         // An address that a provider gives is checked at each attempt.
@@ -55,7 +55,7 @@ package final class RedisConnection {
         self.configuration = configuration
         self.reactor = reactor
         connector = Connector(
-            url: url, configuration: configuration, preamble: preamble, reactor: reactor, resolver: resolver)
+            url: url, configuration: configuration, preamble: preamble, reactor: reactor, lookup: lookup)
     }
 
     package var health: RedisHealth { connector.health }

@@ -32,6 +32,8 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
 
     package let code: Code
     package private(set) var message: String
+    /// What identifies the trouble when it repeats: the message's first part, without the address that was tried.
+    package private(set) var gist: String
     /// What the server said, where it was the server that refused.
     package let serverError: RedisServerError?
     /// Whether the command had been handed to the socket: the server may have executed it, or may yet.
@@ -52,6 +54,7 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
     ) {
         self.code = code
         self.message = message
+        gist = message
         self.serverError = serverError
         self.mayHaveBeenExecuted = mayHaveBeenExecuted
         self.isPermanent = isPermanent ?? Self.permanentCodes.contains(code)
@@ -80,6 +83,20 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
         var error: RedisError = self
         error.message += " \(sentence)"
         return error
+    }
+
+    /// This error of one address, with a gist that the server's other addresses share.
+    func seen(at server: RedisURL) -> RedisError {
+        var error: RedisError = self
+        error.gist = gist.replacing(server.location, with: server.at(server.endpoint).location)
+        return error
+    }
+
+    /// Ranks the errors of several addresses. The further a connection got, the more its error tells.
+    var informativeness: Int {
+        if isPermanent || concernsLogin { return 3 }
+        if serverError != nil || code == .refused { return 2 }
+        return code == .connectionLost || code == .protocolViolation ? 1 : 0
     }
 
     /// This refusal, for a client that has logged in before.
@@ -137,7 +154,7 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
             switch error.outcome {
             case .misconfigured: (.refused, "refused \(step)")
             case .notApplied: (.connectFailed, "is not ready")
-            case .ambiguous: (.connectFailed, "responded to \(step) with an error")
+            case .ambiguous: (.connectFailed, "responded with an error")
             }
         return RedisError(code, "\(server) \(event): \(error.sentence)", serverError: error)
     }

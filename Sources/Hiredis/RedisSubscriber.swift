@@ -92,7 +92,7 @@ package final class RedisSubscriber {
         probes = ProbeSchedule(usual: probeInterval)
         connector = Connector(
             url: url, configuration: configuration, preamble: preamble, reactor: reactor,
-            resolver: Resolver(reactor: reactor, lookup: configuration.lookup))
+            lookup: configuration.lookup)
     }
 
     package var health: RedisHealth { connector.health }

@@ -17,10 +17,12 @@ package final class LoginHistory: @unchecked Sendable {
         self.onFailure = onFailure
     }
 
-    package func failed(at server: String, because reason: String, now: Instant = .now) {
+    /// - Parameter gist: stands for `reason` in the check for repetitions, if that has details that vary.
+    package func failed(at server: String, because reason: String, gist: String? = nil, now: Instant = .now) {
         guard hasLoggedIn else { return }
-        if let last = lastReports[server], last.reason == reason, now - last.time < .seconds(60) { return }
-        lastReports[server] = (reason, now)
+        let gist: String = gist ?? reason
+        if let last = lastReports[server], last.reason == gist, now - last.time < .seconds(60) { return }
+        lastReports[server] = (gist, now)
         onFailure(reason)
     }
 

@@ -81,7 +81,7 @@ package final class RedisQuerier {
 
     package func closeNow() {
         isClosed = true
-        hosts.close()
+        hosts.abandon()
         let closing = open.values
         open = [:]
         for connection in closing { connection.closeNow() }

@@ -155,7 +155,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     }
 
     private func failure(of poll: SentinelPoll) -> RedisError {
-        let reason = poll.failures.first { $0.isPermanent || $0.concernsLogin } ?? poll.failures.first
+        let reason = poll.failures.max { $0.informativeness < $1.informativeness }
         return RedisError(
             poll.isRefused ? .refused : .connectFailed,
             "No Sentinel reported the master of \(service): \(reason?.message ?? "none answered.")")

@@ -58,10 +58,10 @@ final class SlotMapQuery<Server> {
     }
 
     /// Ranks results by how informative they are. A server's own answer outranks a failure to reach another server.
-    private static func rank(_ result: Result<SlotMap, RedisError>) -> Int {
+    private static func rank(_ result: Result<SlotMap, RedisError>) -> (Int, Int) {
         switch result {
-        case .success(let map): map.hasUnknownMaster ? 3 : 1
-        case .failure(let error): error.isPermanent ? 2 : 0
+        case .success(let map): (map.hasUnknownMaster ? 3 : 1, 0)
+        case .failure(let error): (error.isPermanent ? 2 : 0, error.informativeness)
         }
     }
 

@@ -40,8 +40,8 @@ struct ConnectionHistory {
 
     private mutating func refused(_ error: RedisError) -> NodeEvent? {
         wasReady = false
-        guard reportedRefusal != error.message else { return nil }
-        reportedRefusal = error.message
+        guard reportedRefusal != error.gist else { return nil }
+        reportedRefusal = error.gist
         return .refused(error.message)
     }
 }

@@ -72,6 +72,47 @@ struct AddressRaceTests {
         }
     }
 
+    @Test("A refused login is reported once, although the name's addresses change their order")
+    func repeatedRefusal() async throws {
+        try await FakePeer.with { peer in
+            try peer.send("-NOAUTH Authentication required.\r\n")
+            try peer.hang()
+        } _: { peer in
+            let name = try SharedHostName([peer.port, peer.port])
+            let reports = Record<String>()
+            let logins = LoginHistory { reports.append($0) }
+            logins.hasLoggedIn = true
+            let configuration = testConfiguration { $0.logins = logins }
+            try await withClient("redis://\(name.location)", configuration, lookup: name.lookup) { client in
+                let health = await client.recordHealth()
+                await client.keepConnected()
+                await health.wait { $0.contains { $0.reason?.message.contains("127.0.0.2") == true } }
+                name.resolve(to: ["127.0.0.3", "127.0.0.2"])
+                await health.wait { $0.contains { $0.reason?.message.contains("127.0.0.3") == true } }
+                #expect(reports.elements.count == 1)
+            }
+        }
+    }
+
+    @Test("After a lookup that hangs, a connection reaches the next of its hosts")
+    func hangingLookupInRealTime() async throws {
+        let release = Gate()
+        defer { release.open() }
+        try await RedisTestServer.with { server in
+            let hosts = ["slow.test", "good.test"].map { RedisURL.Endpoint.tcp(host: $0, port: Int(server.port)) }
+            let configuration = testConfiguration {
+                $0.connectTimeout = .milliseconds(200)
+                $0.endpoints = RotatingEndpoint { hosts }
+            }
+            let lookup: Resolver.Lookup = { host in
+                if host == "slow.test" { release.waitBlocking() }
+                return .success(["127.0.0.1"])
+            }
+            let reply = try await withClient(server.url, configuration, lookup: lookup) { try await $0.command("PING") }
+            #expect(reply == .status("PONG"))
+        }
+    }
+
     @Test("An address that refuses the connection, or leads to a replica, is passed over at once")
     func replica() async throws {
         try await RedisTestServer.with { master in

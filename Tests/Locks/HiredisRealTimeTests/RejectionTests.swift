@@ -96,6 +96,7 @@ struct RejectionTests {
                 let error = try #require(await client.waitForHealth(\.isBackingOff)?.reason)
                 #expect(error.message.contains(step == .password ? "redis-cli" : "too many connections"), "\(error)")
                 #expect(!error.message.contains(Self.tlsAdvice), "\(error)")
+                #expect(!error.message.prefix { $0 != "(" }.contains(/password|database/), "\(error)")
             }
         }
     }

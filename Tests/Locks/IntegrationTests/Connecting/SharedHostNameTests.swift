@@ -77,6 +77,23 @@ struct SharedHostNameTests {
         }
     }
 
+    @Test(
+        "The error names the address that is full, and not the one on which nothing listens",
+        arguments: ["redis+sentinel://HOST/locks", "redis+cluster://HOST", "redis://HOST"])
+    func informativeError(url: String) async throws {
+        try await RedisTestServer.with { server in
+            try server.command("CONFIG", "SET", "maxclients", "1")
+            let name = try SharedHostName([server.port])
+            name.resolve(to: ["127.0.0.8", "127.0.0.2", "127.0.0.9"])
+            let configuration = RedisLocks.Configuration.guarded(.unsafeOff).with { $0.connectTimeout = .seconds(5) }
+            let nodes = LockNodes.node(url.replacing("HOST", with: name.location))
+            let locks = try RedisLocks(nodes, configuration: configuration, lookup: name.lookup)
+            let error = try await #require(throws: LockError.self) { try await locks.connect() }
+            #expect("\(error)".contains("(127.0.0.2) turned the connection away"), "\(error)")
+            await locks.shutdown()
+        }
+    }
+
     @Test("A host's vote is the latest failover that any of its addresses reports")
     func latestFailover() async throws {
         try await withDisagreement { masters, sentinels in

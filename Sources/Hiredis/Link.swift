@@ -295,7 +295,7 @@ final class Link: ReadinessHandler {
 
     private func endedTooEarly() {
         let remedy: String =
-            "Check its log, and `rejected_connections` in `INFO stats`: with TLS, Redis gives no reason at `maxclients`."
+            "Redis also does that when it has too many clients, so check its log and its `maxclients`."
         fail(RedisError(.connectFailed, "\(location) ended the connection during the TLS handshake. \(remedy)"))
     }
 

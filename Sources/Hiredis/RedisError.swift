@@ -126,9 +126,12 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
         // Some of the server's messages already end with a full stop.
         let words = error.message.hasSuffix(".") ? String(error.message.dropLast()) : error.message
         if error.isAuthenticationFailure {
+            let hasNone: Bool = ["ERR AUTH <password> called without", "ERR Client sent AUTH"].contains(
+                where: words.hasPrefix)
+            let remedy: String =
+                hasNone ? "Leave the password out, or give the server one." : "Check the user and the password."
             return RedisError(
-                .authenticationFailed,
-                "\(server) refused \(step): \(words). Check the user and the password.", serverError: error)
+                .authenticationFailed, "\(server) refused \(step): \(words). \(remedy)", serverError: error)
         }
         if ["ERR SELECT is not allowed", "ERR DB index"].contains(where: words.hasPrefix) {
             return RedisError(

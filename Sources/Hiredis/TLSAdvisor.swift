@@ -14,7 +14,7 @@ final class TLSAdvisor: Sendable {
     /// Returns a sentence for the error of a connection that was accepted, and then ended during the handshake.
     func advice(for server: RedisURL, whoseFirstByteWas firstByte: UInt8?) -> String? {
         guard server.tls == nil, case .tcp = server.endpoint else { return nil }
-        let remedy: String = "change `redis` in the URL to `rediss`, as in rediss://HOST."
+        let remedy: String = "begin the URL with `rediss`, as in rediss:// and rediss+sentinel://."
         if firstByte == Self.alert { return "Its response looks like TLS. To use TLS, \(remedy)" }
         if firstByte != nil { noteResponse(from: server) }
         guard responders.withLock({ !$0.contains(server.endpoint) }) else { return nil }

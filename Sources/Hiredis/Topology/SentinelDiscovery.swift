@@ -156,9 +156,10 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
 
     private func failure(of poll: SentinelPoll) -> RedisError {
         let reason = poll.failures.max { $0.informativeness < $1.informativeness }
+        let total: String = poll.failures.count > 1 ? " All \(poll.failures.count) addresses have failed." : ""
         return RedisError(
             poll.isRefused ? .refused : .connectFailed,
-            "No Sentinel reported the master of \(service): \(reason?.message ?? "none answered.")")
+            "No Sentinel reported the master of \(service): \(reason?.message ?? "none answered.")\(total)")
     }
 
     /// Replaces the usual advice to put a password before the host, which would set only the master's password.

@@ -13,6 +13,7 @@ struct SentinelPoll {
         /// Until the host's addresses are known, this stands for its lookup.
         var unanswered: Int = 1
         var hasVoted: Bool = false
+        var hasRefusedLogin: Bool = false
         /// Whether all failures were permanent, for the IPv6 addresses (`true`) and for the others.
         var isRefusedByFamily: [Bool: Bool] = [:]
     }
@@ -39,6 +40,8 @@ struct SentinelPoll {
             if master.epoch > latest?.epoch ?? -1 { latest = master }
         case .failure(let error):
             failures.append(error)
+            let concernsLogin: Bool = error.concernsLogin || error.code == .authenticationFailed
+            if error.isPermanent, concernsLogin { hosts[host].hasRefusedLogin = true }
             let wasRefused: Bool = hosts[host].isRefusedByFamily[isIPv6] ?? true
             hosts[host].isRefusedByFamily[isIPv6] = wasRefused && error.isPermanent
         }
@@ -54,7 +57,7 @@ struct SentinelPoll {
         return hosts.contains { $0.hasVoted && $0.unanswered > 0 }
     }
 
-    /// Whether all Sentinels refuse permanently. An unreachable one may know the service. But a name's IPv4 and IPv6
-    /// addresses lead to the same Sentinels, which often listen on only one family, so one family is enough.
-    var isRefused: Bool { hosts.allSatisfy { $0.isRefusedByFamily.values.contains(true) } }
+    /// Whether all hosts refuse permanently. An unreachable Sentinel may know the service, but one name has one login.
+    /// A name's IPv4 and IPv6 addresses lead to the same Sentinels, which often listen on only one family.
+    var isRefused: Bool { hosts.allSatisfy { $0.hasRefusedLogin || $0.isRefusedByFamily.values.contains(true) } }
 }

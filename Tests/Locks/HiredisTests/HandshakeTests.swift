@@ -89,6 +89,7 @@ struct HandshakeTests {
                 let error = await client.failure(of: "GET", "x")
                 #expect(error?.code == .authenticationFailed)
                 #expect(error?.message.contains("geheim") == false)
+                #expect(error?.message.contains("Leave the password out") == true)
             }
         }
     }

@@ -5,14 +5,14 @@ import Testing
 @Suite("Counting the Sentinels' responses")
 struct SentinelPollTests {
     /// Each string is a host, and each character one of its addresses: a digit is the epoch that it reports, `?` has not
-    /// responded, `x` is unreachable, `r` refuses, and `X` is an unreachable IPv6 address. An empty host is being looked up.
+    /// responded, `x` is unreachable, `r` refuses, `p` refuses the password, and `X` is an unreachable IPv6 address. An empty host is being looked up.
     private func poll(_ hosts: [String]) -> SentinelPoll {
         var poll = SentinelPoll(hostCount: hosts.count)
         for (host, addresses) in hosts.enumerated() where !addresses.isEmpty {
             poll.expect(addresses.count, from: host)
             for address in addresses where address != "?" {
                 let master = Int64("\(address)").map { SentinelPoll.Master(endpoint: .unix(path: "m"), epoch: $0) }
-                let error = RedisError(address == "r" ? .refused : .connectFailed, "")
+                let error = RedisError(["r": .refused, "p": .authenticationFailed][address] ?? .connectFailed, "")
                 poll.record(master.map(Result.success) ?? .failure(error), from: host, isIPv6: address == "X")
             }
         }
@@ -44,8 +44,11 @@ struct SentinelPollTests {
     }
 
     @Test(
-        "A refusal is permanent only if each host refuses at all addresses of one family",
-        arguments: [(["rr", "r"], true), (["rx"], false), (["xr"], false), (["Xr"], true), (["r", "X"], false)])
+        "A refusal is permanent only if each host refuses the login, or refuses at all addresses of one family",
+        arguments: [
+            (["rr", "r"], true), (["rx"], false), (["xr"], false), (["Xr"], true), (["r", "X"], false), (["xp"], true),
+            (["p", "x"], false),
+        ])
     func refusal(hosts: [String], isRefused: Bool) {
         #expect(poll(hosts).isRefused == isRefused)
     }

@@ -15,6 +15,18 @@ struct NodeOutcomeTests {
         return outcome
     }
 
+    @Test("The error after a wait says how much of the holder's time is left")
+    func timeLeft() async throws {
+        try await LockTestBed.with { bed in
+            bed.hold("job", for: .seconds(60))
+            let error = await #expect(throws: LockError.self) {
+                try await bed.advanceUntilDone { try await bed.locks.acquire("job", wait: .seconds(1)) }
+            }
+            let report = try #require(error?.nodes.first)
+            #expect("\(report)".contains(/held by another, with (59|60)[.\d]* s left$/), "\(report)")
+        }
+    }
+
     @Test("The last node is reported as quarantined until it votes again")
     func quarantined() async throws {
         try await LockTestBed.with(nodes: 3, configuration: QuorumGuardTests.configuration()) { bed in

@@ -557,7 +557,7 @@ public final class RedisLocks: Service, Sendable {
     ///   ``acquire(_:ttl:wait:)-(String,_,_)``.
     @discardableResult
     public func forgetLastRun(of name: String, wait: Wait? = nil) async throws(LockError) -> Int64? {
-        try await JobRecord(name: name, client: client).forgetLastRun(wait: wait)
+        try await LastRunEraser(name: name, client: client).forgetLastRun(wait: wait)
     }
 
     /// Takes a lock away from its current holder, on every node.

@@ -28,20 +28,8 @@ struct JobAuditor {
         var needsLock: Bool = false
     }
 
-    private enum Standing: Equatable {
-        case succeeded
-        case reported
-        /// A run may be going.
-        case running
-        /// Nothing runs, but a run may start until the deadline.
-        case due
-        case lost(Finding.Kind)
-    }
-
     private static let readInterval: Int64 = 30_000
     private static let retryInterval: Int64 = 5_000
-    /// A process that got the lock just before a deadline, or whose clock is behind, may record its start this much later.
-    private static let grace: Int64 = 5_000
 
     /// Whether an occurrence has gone wrong, and none has succeeded since.
     private(set) var isFailing: Bool = false
@@ -57,7 +45,7 @@ struct JobAuditor {
     init(_ terms: JobTerms, at now: Int64) {
         self.terms = terms
         // A process that has yet to connect has no chance at an occurrence whose deadline is near.
-        watched = terms.firstOpen(at: now + Self.grace) - 1
+        watched = terms.firstOpen(at: now + JobTerms.grace) - 1
         lastRead = now
         nextRead = now
     }
@@ -75,47 +63,16 @@ struct JobAuditor {
 
     /// `now` is the time before the read. `isLocked` says whether this process has held the job's lock since then.
     mutating func review(_ records: JobRecords, at now: Int64, isLocked: Bool) -> Review {
-        var review: Review = Review()
-        var isPending: Bool = false
-        let closed: Int64 = isLocked ? now : now - Self.grace
+        let assessment = JobAssessment(records: records, terms: terms, watched: watched, now: now, isLocked: isLocked)
+        let settlement: JobAccount? = assessment.settlement
+        let standing: JobAssessment.Standing? = assessment.standing
         hasLastReadFailed = false
-        isFailing = records.account?.isFailing ?? false
-        if let latest = records.latest {
-            let standing: Standing = standing(of: latest, in: records, at: closed, isLocked: isLocked)
-            watched = standing == .due ? min(watched, latest - 1) : max(watched, latest)
-            switch standing {
-            case .succeeded:
-                isFailing = false
-                // The attempt of a repetition by hand may expire long before the account does.
-                if records.account?.outcome != .succeeded, records.isAccountCurrent {
-                    isPending = true
-                    review.settlement = records.account
-                    review.settlement?.outcome = .succeeded
-                }
-            case .reported: break
-            case .running, .due:
-                isPending = true
-                isFailing = isFailing || reportedRun == latest
-                review.needsLock = standing == .running
-            case .lost(let kind):
-                review.findings = report(kind, of: latest)
-                // The occurrence may belong to another schedule, and must not begin a gap of this one.
-                let foreign: JobAccount = JobAccount(
-                    occurrence: latest, outcome: .failed, next: 0, schedule: JobAccount.unknownSchedule)
-                review.settlement = records.isAccountCurrent ? records.account : foreign
-                review.settlement?.outcome = .failed
-            }
-        }
-        // Once a gap is certain, its newest occurrences join it, so that it stays one message.
-        if let gap = terms.timetable.occurrences(after: startOfGap(in: records), before: terms.firstOpen(at: now)),
-            terms.deadline(of: gap.range.lowerBound) <= closed
-        {
-            review.findings += report(.missed, of: gap.range)
-            review.settlement = terms.account(of: gap.range.upperBound, .failed)
-        }
-        review.needsLock = review.needsLock || review.settlement != nil
-        planRead(at: now, atLatestAfter: isFailing || isPending ? Self.readInterval : nil)
-        return review
+        watch(after: assessment)
+        isFailing = showsEarlierLoss(assessment)
+        let findings: [Finding] = reportRun(in: assessment) + reportGap(in: assessment)
+        let isUnsettled: Bool = standing == .running || standing == .due || settlement != nil
+        planRead(at: now, atLatestAfter: isFailing || isUnsettled ? Self.readInterval : nil)
+        return Review(findings: findings, settlement: settlement, needsLock: standing == .running || settlement != nil)
     }
 
     /// One failure proves little, because the run may be going in another process.
@@ -123,7 +80,7 @@ struct JobAuditor {
         planRead(at: now, atLatestAfter: Self.retryInterval)
         defer { hasLastReadFailed = true }
         guard hasLastReadFailed,
-            let gap = terms.timetable.occurrences(after: watched, before: terms.firstOpen(at: now - Self.grace))
+            let gap = terms.timetable.occurrences(after: watched, before: terms.firstOpen(at: now - JobTerms.grace))
         else { return [] }
         return report(.unknown, of: gap.range)
     }
@@ -142,25 +99,26 @@ struct JobAuditor {
             settlement: terms.account(of: occurrence, hasSucceeded ? .succeeded : .failed))
     }
 
-    private func standing(of latest: Int64, in records: JobRecords, at now: Int64, isLocked: Bool) -> Standing {
-        let outcome: JobAccount.Outcome? = records.account?.occurrence == latest ? records.account?.outcome : nil
-        let result: RunAttempt.Result? = records.lastAttempt?.occurrence == latest ? records.lastAttempt?.result : nil
-        // A repetition by hand appears only in the last attempt.
-        if outcome == .succeeded || result == .succeeded { return .succeeded }
-        if outcome == .failed { return .reported }
-        let mayStart: Bool = now < terms.deadline(of: latest) && (result == nil || terms.guarantee == .untilDone)
-        if mayStart { return result == .unfinished && !isLocked ? .running : .due }
-        if result == .failed { return .lost(.failed) }
-        guard isLocked else { return .running }
-        return .lost(result == nil ? .missed : .unfinished)
+    private mutating func watch(after assessment: JobAssessment) {
+        guard let latest = assessment.records.latest else { return }
+        watched = assessment.standing == .due ? min(watched, latest - 1) : max(watched, latest)
     }
 
-    /// Only a current account of the same schedule shows what was due before this process started.
-    private func startOfGap(in records: JobRecords) -> Int64 {
-        guard let account = records.account, records.isAccountCurrent, terms.hasSchedule(of: account) else {
-            return max(watched, records.latest ?? 0)
-        }
-        return account.occurrence
+    /// Whether a loss has been reported, by any process, and no run has succeeded since.
+    private func showsEarlierLoss(_ assessment: JobAssessment) -> Bool {
+        if assessment.standing == .succeeded { return false }
+        if assessment.records.account?.isFailing == true { return true }
+        return reportedRun != nil && reportedRun == assessment.records.latest
+    }
+
+    private mutating func reportRun(in assessment: JobAssessment) -> [Finding] {
+        guard case .lost(let kind) = assessment.standing, let latest = assessment.records.latest else { return [] }
+        return report(kind, of: latest)
+    }
+
+    private mutating func reportGap(in assessment: JobAssessment) -> [Finding] {
+        guard let gap = assessment.gap else { return [] }
+        return report(.missed, of: gap)
     }
 
     private mutating func report(_ kind: Finding.Kind, of occurrence: Int64) -> [Finding] {
@@ -181,7 +139,7 @@ struct JobAuditor {
 
     private mutating func planRead(at now: Int64, atLatestAfter interval: Int64?) {
         lastRead = now
-        let deadline: Int64 = terms.deadline(of: terms.firstOpen(at: now - Self.grace))
-        nextRead = min(deadline + Self.grace, interval.map { now + $0 } ?? .max)
+        let deadline: Int64 = terms.deadline(of: terms.firstOpen(at: now - JobTerms.grace))
+        nextRead = min(deadline + JobTerms.grace, interval.map { now + $0 } ?? .max)
     }
 }

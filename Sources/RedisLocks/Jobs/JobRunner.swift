@@ -39,9 +39,7 @@ final class JobRunner {
     }
 
     private func attempt(_ occurrence: Int64, waiting wait: Duration) async throws {
-        let job: PeriodicJob = try PeriodicJob(
-            loop.name, instant: occurrence, period: service.terms.timetable.period, maximumLead: Self.maximumLead,
-            retention: service.keys.retention, in: loop.client)
+        let job: PeriodicJob = job(for: occurrence)
         // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
         var last: Result<JobStateMachine.Step, LockError> = .success(.release)
         _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) { lease in
@@ -52,7 +50,8 @@ final class JobRunner {
             }
             guard case .success(.run) = last else { return }
             let hasSucceeded: Bool = try await job.attempt(
-                runBody, service.terms.guarantee, under: lease, service.keys.times)
+                runBody, service.terms.guarantee, under: lease, service.keys.times
+            ).value
             // The records come first, because they decide whether the run is repeated.
             if hasSucceeded { await bookkeeper.close(occurrence, error: nil, under: lease) }
         }
@@ -65,6 +64,14 @@ final class JobRunner {
                     + "\(Self.maximumLead.inSeconds) ahead of the server's clock; synchronize the clocks.")
         default: break
         }
+    }
+
+    private func job(for instant: Int64) -> PeriodicJob {
+        let period: Duration? = service.terms.timetable.period
+        let occurrence = Occurrence(
+            name: service.keys.name, instant: instant, period: period?.milliseconds ?? 86_400_000,
+            maximumLead: Self.maximumLead.milliseconds, retention: service.keys.retention)
+        return PeriodicJob(occurrence, period: period, logger: loop.logger, clock: loop.client.clock, in: loop.client)
     }
 
     /// Takes the steps that need Redis, and returns the first other one.

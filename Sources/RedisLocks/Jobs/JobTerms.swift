@@ -1,5 +1,8 @@
 /// When a job's occurrences may start, and how often. Times are in ms since 1970, on the client's wall clock.
 struct JobTerms: Sendable {
+    /// A process that got the lock just before a deadline, or whose clock is behind, may record its start this much later.
+    static let grace: Int64 = 5_000
+
     let timetable: Timetable
     let startingDeadline: Duration
     let guarantee: RunGuarantee

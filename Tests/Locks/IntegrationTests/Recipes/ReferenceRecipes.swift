@@ -26,7 +26,7 @@ enum ReferenceRecipes: RecipeContext {
             // end
         },
         Recipe("untilDone") {
-            // begin: Sources/RedisLocks/API/RunOutcome.swift
+            // begin: Sources/RedisLocks/Jobs/RunOutcome.swift
             try await locks.runOnce("report", every: .seconds(3600), guarantee: .untilDone) { lease in
                 try await save(fence: lease.fencingToken)
             }

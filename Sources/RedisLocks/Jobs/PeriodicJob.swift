@@ -9,29 +9,32 @@ struct PeriodicJob {
     private let occurrence: Occurrence
     /// `nil` if the caller has named the occurrence.
     private let period: Duration?
-    private let isScheduled: Bool
+    private let logger: Logger
+    /// Times the pauses between requests.
+    private let clock: RuntimeClock
 
-    private var logger: Logger { isScheduled ? client.observer.serviceLogger : client.observer.logger }
+    init(_ occurrence: Occurrence, period: Duration?, logger: Logger, clock: RuntimeClock, in client: LockClient) {
+        self.client = client
+        self.occurrence = occurrence
+        self.period = period
+        self.logger = logger
+        self.clock = clock
+    }
 
-    /// `instant` is in ms since 1970. By default, it may be ahead of the server's clock by the period, or else by a day.
-    init(
-        _ name: String, instant: Int64, period: Duration? = nil, maximumLead: Duration? = nil, retention: Int64? = nil,
-        in client: LockClient
-    )
-        throws(LockError)
-    {
+    /// For `runOnce`. `instant` is in ms since 1970, and may be ahead of the server's clock by the period, or else by a day.
+    init(_ name: String, instant: Int64, period: Duration? = nil, in client: LockClient) throws(LockError) {
         guard instant >= 0 else {
             throw LockError(
                 .misconfigured, "`occurrence` of \([name].quoted) is \(instant); use milliseconds since 1970.",
                 names: [name])
         }
-        self.client = client
-        isScheduled = maximumLead != nil
-        self.period = period.map { .milliseconds($0.milliseconds) }
-        occurrence = Occurrence(
-            name: try LockName(name, under: client.prefix), instant: instant,
-            period: period?.milliseconds ?? 86_400_000,
-            maximumLead: maximumLead?.milliseconds, retention: retention)
+        let occurrence = Occurrence(
+            name: try LockName(name, under: client.prefix), instant: instant, period: period?.milliseconds ?? 86_400_000
+        )
+        // On the test bed, `runOnce` must go on without the virtual clock advancing.
+        self.init(
+            occurrence, period: period.map { .milliseconds($0.milliseconds) }, logger: client.observer.logger,
+            clock: .system, in: client)
     }
 
     /// Chooses the occurrence whose period contains the current time on the caller's clock.
@@ -75,7 +78,11 @@ struct PeriodicJob {
                 recordError = error
                 return .alreadyDone
             }
-            return .ran(try await attempt(body, guarantee, under: lease, request.terms.times))
+            let (value, end) = try await attempt(body, guarantee, under: lease, request.terms.times)
+            if guarantee == .untilDone, end == .failed {
+                client.observer.log(.warning, "A run was cancelled, and is still due", ["names": [.string(lease.name)]])
+            }
+            return .ran(value)
         }
         if let recordError { throw recordError }
         switch outcome {
@@ -88,7 +95,7 @@ struct PeriodicJob {
 
     nonisolated(nonsending) func attempt<Result>(
         _ body: LockBody.Closure<Result>, _ guarantee: RunGuarantee, under lease: Lease, _ times: LockTimes
-    ) async throws -> Result {
+    ) async throws -> (value: Result, end: RunAttempt.Result) {
         try lease.checkValid()
         var attempt = RunAttempt(
             occurrence: occurrence.instant, period: period, started: client.clock.wallTime,
@@ -105,13 +112,9 @@ struct PeriodicJob {
         }
         // A body that was cancelled may have returned early.
         attempt.result = Task.isCancelled ? .failed : .succeeded
-        if guarantee == .untilDone, attempt.result == .succeeded {
-            await recordSuccess(lease, times)
-        } else if guarantee == .untilDone, !isScheduled {
-            client.observer.log(.warning, "A run was cancelled, and is still due", ["names": [.string(lease.name)]])
-        }
+        if guarantee == .untilDone, attempt.result == .succeeded { await recordSuccess(lease, times) }
         await record(attempt, under: lease, times)
-        return result
+        return (result, attempt.result)
     }
 
     /// Records an attempt, and ignores failures because only operators need the record. It is written only under a
@@ -210,8 +213,7 @@ struct PeriodicJob {
             failures += 1
             let pause = BackOff.delay(failures: failures, hint: nil, using: &generator)
             paused += pause
-            // On the test bed, a service runs in virtual time, while `runOnce` must go on without the clock advancing.
-            try? await (isScheduled ? client.clock : .system).sleep(for: pause)
+            try? await clock.sleep(for: pause)
         }
     }
 

@@ -1,5 +1,5 @@
-/// The record of a periodic job, for an operator who wants its last run repeated.
-struct JobRecord {
+/// Makes Redis forget the last run of a job, for an operator who wants it repeated.
+struct LastRunEraser {
     let name: String
     let client: LockClient
 

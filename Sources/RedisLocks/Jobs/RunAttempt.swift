@@ -21,7 +21,8 @@ public struct RunAttempt: Sendable, Hashable {
 
     /// The occurrence for which the job ran, in milliseconds since 1970.
     public let occurrence: Int64
-    /// The period of the job's schedule, or `nil` if the caller passed `occurrence:` instead of `every:`.
+    /// The period of the job's schedule, or `nil` for a calendar or cron schedule, and if the caller passed `occurrence:`
+    /// instead of `every:`.
     public let period: Duration?
     /// The time at which the run started, in milliseconds since 1970 by the clock of the machine that ran it.
     public let started: Int64

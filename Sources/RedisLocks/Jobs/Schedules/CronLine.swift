@@ -61,11 +61,14 @@ struct CronLine: Sendable, CustomStringConvertible {
         }
         // The text is not repeated, because a command in it could contain a secret.
         guard fields.count == 5 else {
+            let days: String =
+                ". If the line is from AWS or Quartz, which count Sunday as 1 and not as 0, also write the days of the "
+                + "week as names, such as `mon-fri`"
             throw Failure(
                 reason:
                     "a cron line of \(fields.count) field\(fields.count == 1 ? "" : "s"); write the minute, hour, "
                     + "day of month, month and day of week, with no seconds, year, comment or command, and pass the "
-                    + "time zone as `in:`")
+                    + "time zone as `in:`\((6...7).contains(fields.count) ? days : "")")
         }
         return fields
     }

@@ -35,7 +35,10 @@ package struct ZoneFile: Sendable {
             guard FileManager.default.isReadableFile(atPath: "\(folder)/Europe/Berlin") else {
                 throw Failure(reason: "but \(folder) has no zones; install the package `tzdata`, or set TZDIR")
             }
-            throw Failure(reason: "which is not in \(folder); \(advice), or update the package `tzdata`")
+            throw Failure(
+                reason:
+                    "which is not in \(folder); \(advice). An old name, such as \"US/Eastern\" or \"Asia/Calcutta\", "
+                    + "may need the package `tzdata-legacy`, and a new zone an update of `tzdata`")
         }
         guard let file = ZoneFile(Array(data.prefix(Self.maximumSize + 1))) else {
             throw Failure(

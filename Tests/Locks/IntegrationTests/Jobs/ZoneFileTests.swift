@@ -122,5 +122,7 @@ struct ZoneFileTests {
             let failure = #expect(throws: ZoneFile.Failure.self) { try ZoneFile(named: "Europe/Berlin", in: empty) }
             #expect(failure?.reason.contains("install the package `tzdata`") == true)
         }
+        let unknown = #expect(throws: ZoneFile.Failure.self) { try ZoneFile(named: "US/Nowhere") }
+        #expect(unknown?.reason.contains("`tzdata-legacy`") == true)
     }
 }

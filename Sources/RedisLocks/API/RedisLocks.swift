@@ -538,9 +538,10 @@ public final class RedisLocks: Service, Sendable {
     /// if let failed = status.lastAttempt, failed.result != .succeeded {
     ///     // With .untilDone, a failed run was never recorded, and the run before it must stay done.
     ///     if status.lastRun?.occurrence == failed.occurrence { try await locks.forgetLastRun(of: "report") }
-    ///     try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
+    ///     let outcome = try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
     ///         try await save(fence: lease.fencingToken)
     ///     }
+    ///     print(outcome)  // Anything but `ran` means that another run came first.
     /// }
     /// ```
     ///

@@ -4,12 +4,14 @@
 /// from repeating a report. Times are in ms since 1970, on the client's wall clock.
 struct JobAuditor {
     struct Finding: Equatable {
-        enum Kind {
+        enum Kind: Equatable {
             case failed
             /// No end was recorded.
             case unfinished
             /// No run was recorded.
             case missed
+            /// No run could start, because the lock was held at the deadline.
+            case blocked(holder: String?)
             /// The deadline has passed, and the records cannot be read.
             case unknown
         }
@@ -26,6 +28,14 @@ struct JobAuditor {
         var settlement: JobAccount?
         /// Whether the lock is needed, to write that account or to tell a run that is going from one that was cut off.
         var needsLock: Bool = false
+        /// Whether the account shows a loss that this process has not read before.
+        var showsNewLoss: Bool = false
+    }
+
+    /// The latest time during which this process has seen the job's lock held.
+    private struct Hold {
+        let time: ClosedRange<Int64>
+        let holder: String?
     }
 
     private static let readInterval: Int64 = 30_000
@@ -38,6 +48,8 @@ struct JobAuditor {
     private var watched: Int64
     private var reportedRun: Int64?
     private var reportedGap: ClosedRange<Int64>?
+    private var lastReadLoss: Int64?
+    private var hold: Hold?
     private var hasLastReadFailed: Bool = false
     private var lastRead: Int64
     private var nextRead: Int64
@@ -61,10 +73,28 @@ struct JobAuditor {
         return .milliseconds(max(nextRead - now, 0))
     }
 
-    /// `now` is the time before the read. `isLocked` says whether this process has held the job's lock since then.
-    mutating func review(_ records: JobRecords, at now: Int64, isLocked: Bool) -> Review {
-        let assessment = JobAssessment(records: records, terms: terms, watched: watched, now: now, isLocked: isLocked)
-        let settlement: JobAccount? = assessment.settlement
+    /// Tells of a wait for the lock that has failed, or of this process's own run.
+    mutating func lockWasHeld(by holder: String?, from start: Int64, until end: Int64) {
+        var since: Int64 = min(start, end)
+        if let earlier = hold?.time, earlier.upperBound >= since - JobTerms.grace {
+            since = min(since, earlier.lowerBound)
+        }
+        hold = Hold(time: since...end, holder: holder)
+    }
+
+    func assess(_ records: JobRecords, at now: Int64, isLocked: Bool) -> JobAssessment {
+        JobAssessment(records: records, terms: terms, watched: watched, now: now, isLocked: isLocked)
+    }
+
+    /// - Parameters:
+    ///   - now: the time before the read.
+    ///   - isLocked: whether this process has held the job's lock since then.
+    ///   - clockLead: how far this machine's clock is ahead of the server's. Other processes trust the account, so it
+    ///     gets only what has happened by the server's clock, too.
+    mutating func review(_ records: JobRecords, at now: Int64, isLocked: Bool, clockLead: Int64 = 0) -> Review {
+        let assessment: JobAssessment = assess(records, at: now, isLocked: isLocked)
+        let sharedTime: Int64 = min(now, now - clockLead + JobTerms.grace)
+        let settlement: JobAccount? = assess(records, at: sharedTime, isLocked: isLocked).settlement
         let standing: JobAssessment.Standing? = assessment.standing
         hasLastReadFailed = false
         watch(after: assessment)
@@ -72,7 +102,9 @@ struct JobAuditor {
         let findings: [Finding] = reportRun(in: assessment) + reportGap(in: assessment)
         let isUnsettled: Bool = standing == .running || standing == .due || settlement != nil
         planRead(at: now, atLatestAfter: isFailing || isUnsettled ? Self.readInterval : nil)
-        return Review(findings: findings, settlement: settlement, needsLock: standing == .running || settlement != nil)
+        return Review(
+            findings: findings, settlement: settlement, needsLock: standing == .running || settlement != nil,
+            showsNewLoss: noteLoss(in: records.account))
     }
 
     /// One failure proves little, because the run may be going in another process.
@@ -111,6 +143,13 @@ struct JobAuditor {
         return reportedRun != nil && reportedRun == assessment.records.latest
     }
 
+    /// An account stays as it is while others run the job without keeping it, and must not raise the alert for ever.
+    private mutating func noteLoss(in account: JobAccount?) -> Bool {
+        guard let account, account.isFailing, account.occurrence != lastReadLoss else { return false }
+        lastReadLoss = account.occurrence
+        return true
+    }
+
     private mutating func reportRun(in assessment: JobAssessment) -> [Finding] {
         guard case .lost(let kind) = assessment.standing, let latest = assessment.records.latest else { return [] }
         return report(kind, of: latest)
@@ -118,7 +157,11 @@ struct JobAuditor {
 
     private mutating func reportGap(in assessment: JobAssessment) -> [Finding] {
         guard let gap = assessment.gap else { return [] }
-        return report(.missed, of: gap)
+        return report(.missed, of: gap).map { finding in
+            let deadline: Int64 = terms.deadline(of: finding.occurrences.lowerBound)
+            guard let hold, hold.time.contains(deadline) else { return finding }
+            return Finding(kind: .blocked(holder: hold.holder), occurrences: finding.occurrences, count: finding.count)
+        }
     }
 
     private mutating func report(_ kind: Finding.Kind, of occurrence: Int64) -> [Finding] {

@@ -7,6 +7,7 @@ final class JobBookkeeper: Sendable {
     private let reporter: JobReporter
     private let auditor: OutlinedMutex<JobAuditor>
     private let hasLastWriteFailed: OutlinedMutex<Bool> = OutlinedMutex(false)
+    private let ownRun: OutlinedMutex<(lease: Lease, start: Int64)?> = OutlinedMutex(nil)
 
     private var loop: ServiceLoop { service.loop }
     private var now: Int64 { loop.client.clock.wallTime }
@@ -22,8 +23,9 @@ final class JobBookkeeper: Sendable {
     func watch() async {
         while !loop.isOver {
             let pause: Duration = auditor.withLock { $0.timeUntilRead(at: now) }
+            let untilGaugeChanges: Duration = reporter.recentFailure.refresh() ?? pause
             if pause > .zero {
-                await loop.pause(for: min(pause, ServiceLoop.longestWait))
+                await loop.pause(for: min(pause, untilGaugeChanges, ServiceLoop.longestWait))
             } else if await needsLock() {
                 // If somebody else has the lock, or it cannot be had, the next read tries again.
                 _ = try? await loop.hold(service.lock.request(wait: .zero, hasBody: true)) {
@@ -48,17 +50,39 @@ final class JobBookkeeper: Sendable {
         if let account = records.account, service.terms.hasOtherSchedule(than: account) {
             reporter.scheduleChanged(from: account, before: occurrence)
         }
+        ownRun.withLock { $0 = (lease, start) }
         let isFailing: Bool = auditor.withLock { $0.isFailing }
         await write(service.terms.account(of: occurrence, isFailing ? .recovering : .running), under: lease)
     }
 
-    /// `error` is `nil` if the run has succeeded.
-    func close(_ occurrence: Int64, error: (any Error)?, under lease: Lease) async {
-        let review: JobAuditor.Review = audit(error: error) {
-            $0.runEnded(occurrence, hasSucceeded: error == nil, at: now)
-        }
+    func close(_ occurrence: Int64, error: any Error, under lease: Lease) async {
+        noteOwnRun(isEnding: true)
+        let review: JobAuditor.Review = audit(error: error) { $0.runEnded(occurrence, hasSucceeded: false, at: now) }
         if review.settlement == nil, Task.isCancelled { reporter.cancelled(occurrence) }
         await write(review.settlement, under: lease)
+    }
+
+    func close(success end: PeriodicJob.RunEnd, under lease: Lease) async {
+        noteOwnRun(isEnding: true)
+        let occurrence: Int64 = end.attempt.occurrence
+        let review: JobAuditor.Review = audit { $0.runEnded(occurrence, hasSucceeded: true, at: now) }
+        let error: LockError? = await SuccessWriter(service: service, end: end, lease: lease).repeatFailedWrite()
+        // A missing permission would be logged after every run, and does not keep the account from showing the success.
+        if let error, error.code != .misconfigured { reporter.cannotRecordSuccess(of: occurrence, error) }
+        // The attempt is proof enough, so this write is worth neither a warning nor the lease.
+        guard var account = review.settlement, lease.remaining > service.keys.times.nodeTimeout else { return }
+        account.token = lease.fencingToken
+        _ = await service.keys.write(account)
+    }
+
+    func lockWasHeld(by holder: String?, since start: Int64) {
+        auditor.withLock { $0.lockWasHeld(by: holder, from: start, until: now) }
+    }
+
+    /// While the runner is busy, no failed wait tells the auditor that the lock is held.
+    private func noteOwnRun(isEnding: Bool) {
+        guard let run = ownRun.withLock({ isEnding ? $0.take() : $0 }), isEnding || run.lease.isValid else { return }
+        lockWasHeld(by: loop.client.configuration.holderName, since: run.start)
     }
 
     private func needsLock() async -> Bool {
@@ -75,16 +99,24 @@ final class JobBookkeeper: Sendable {
         records: JobRecords, review: JobAuditor.Review
     ) {
         let records: JobRecords = try await service.keys.read()
-        return (records, audit { $0.review(records, at: start, isLocked: lease?.isValid == true) })
+        let isLocked: Bool = lease?.isValid == true
+        let settlement: JobAccount? = auditor.withLock { $0.assess(records, at: start, isLocked: isLocked).settlement }
+        // Only a loss needs the server's clock.
+        var lead: Int64 = 0
+        if settlement?.outcome == .failed { lead = try await service.keys.clockLead() }
+        noteOwnRun(isEnding: false)
+        return (records, audit(clockLead: lead) { $0.review(records, at: start, isLocked: isLocked, clockLead: lead) })
     }
 
     /// Reports before anything is written, so that a crash can only repeat a report.
     @discardableResult
-    private func audit(error: (any Error)? = nil, _ decide: (inout JobAuditor) -> JobAuditor.Review)
+    private func audit(
+        error: (any Error)? = nil, clockLead: Int64 = 0, _ decide: (inout JobAuditor) -> JobAuditor.Review
+    )
         -> JobAuditor.Review
     {
         let (review, isFailing) = auditor.withLock { (decide(&$0), $0.isFailing) }
-        reporter.report(review.findings, isFailing: isFailing, error: error)
+        reporter.report(review, isFailing: isFailing, error: error, clockLead: clockLead)
         return review
     }
 

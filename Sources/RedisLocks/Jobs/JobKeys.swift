@@ -1,6 +1,6 @@
 import Reactor
 
-/// Reads a scheduled job's records from all nodes, and writes its account.
+/// Reads a scheduled job's records from all nodes, and writes its account and the end of a run.
 struct JobKeys: Sendable {
     let client: LockClient
     let name: LockName
@@ -24,16 +24,36 @@ struct JobKeys: Sendable {
         (try? await ask([.account(name, writing: account, keeping: retention)]))?.first.flatMap(error)
     }
 
+    func write(_ attempt: RunAttempt, within limit: Duration? = nil) async -> LockError? {
+        do {
+            return error(
+                in: try await ask([.lastAttempt(name, writing: attempt, keeping: retention)], within: limit)[0])
+        } catch {
+            return error
+        }
+    }
+
+    /// How far this machine's clock is ahead of the servers', in ms.
+    func clockLead() async throws(LockError) -> Int64 {
+        if let outage = error(in: try await ask([.ping])[0]), outage.isTransient { throw outage }
+        let lead: Int64? = await client.engine.withNodes { nodes, done in
+            done(nodes.clocks.latestTime(at: client.now).map { client.clock.wallTime - $0 / 1000 } ?? 0)
+        }
+        return lead ?? 0
+    }
+
     private func error(in answers: NodePoll.Answers) -> LockError? {
         .tooFewAnswers(
             answers.responses, of: answers.labels, to: "keep the record of", name.string, under: client.prefix)
     }
 
-    private func ask(_ requests: [NodeRequest]) async throws(LockError) -> [NodePoll.Answers] {
+    private func ask(_ requests: [NodeRequest], within limit: Duration? = nil) async throws(LockError) -> [NodePoll
+        .Answers]
+    {
         let count: Int = client.quorum.size
         let all: NodePoll.Answers = try await NodePoll(client: client).ask(of: Array(0..<requests.count * count)) {
             nodes, place, answer in
-            let deadline: Instant = client.now + nodes.timeout(at: place % count, times)
+            let deadline: Instant = client.now + (limit ?? nodes.timeout(at: place % count, times))
             nodes.send(requests[place / count], to: place % count, deadline: deadline, completion: answer)
         }
         return requests.indices.map {

@@ -13,6 +13,7 @@ struct JobReporter: Sendable {
     private let terms: JobTerms
     private let missedRuns: Counter
     private let failing: Gauge
+    let recentFailure: RecentFailureGauge
 
     init(_ loop: ServiceLoop, _ terms: JobTerms) {
         var logger: Logger = loop.logger
@@ -21,6 +22,7 @@ struct JobReporter: Sendable {
         self.terms = terms
         missedRuns = LockMetrics.missedRuns(ofService: loop.name)
         failing = LockMetrics.failing(ofJob: loop.name)
+        recentFailure = RecentFailureGauge(job: loop.name, clock: loop.client.clock)
     }
 
     func started(at now: Int64) {
@@ -31,17 +33,32 @@ struct JobReporter: Sendable {
         logger.info("A job's schedule is active", metadata: metadata)
     }
 
-    func report(_ findings: [JobAuditor.Finding], isFailing: Bool, error: (any Error)? = nil) {
+    /// `clockLead` is how far this machine's clock is ahead of the server's, in ms.
+    func report(_ review: JobAuditor.Review, isFailing: Bool, error: (any Error)?, clockLead: Int64) {
         failing.record(isFailing ? 1 : 0)
-        for finding in findings {
+        recentFailure.update(isFailing: isFailing, hasSeenLoss: review.showsNewLoss)
+        for finding in review.findings {
             missedRuns.increment(by: finding.count)
+            var text: String = message(for: finding.kind)
             var metadata: Logger.Metadata = Self.metadata(finding.occurrences.lowerBound, error)
             if finding.count > 1 {
                 metadata["last_scheduled"] = Self.text(finding.occurrences.upperBound)
+                metadata["last_occurrence"] = "\(finding.occurrences.upperBound)"
                 metadata["count"] = "\(finding.count)"
             }
-            logger.error(message(for: finding.kind), metadata: metadata)
+            if case .blocked(let holder?) = finding.kind { metadata["holder"] = "\(HolderName.escaped(holder))" }
+            if clockLead > JobTerms.grace {
+                text += ". This machine's clock is ahead of the server's, so synchronize the clocks"
+                metadata["clock_ahead_by"] = "\(Duration.milliseconds(clockLead).inSeconds)"
+            }
+            logger.error("\(text)", metadata: metadata)
         }
+    }
+
+    func cannotRecordSuccess(of occurrence: Int64, _ error: LockError) {
+        logger.warning(
+            "A scheduled job has succeeded, but its end was not recorded, so it may be reported as lost",
+            metadata: Self.metadata(occurrence, error))
     }
 
     func cancelled(_ occurrence: Int64) {
@@ -66,11 +83,13 @@ struct JobReporter: Sendable {
             "A job's account cannot be written, so a lost run may go unnoticed", metadata: ["error": "\(error)"])
     }
 
-    private func message(for kind: JobAuditor.Finding.Kind) -> Logger.Message {
+    private func message(for kind: JobAuditor.Finding.Kind) -> String {
         switch kind {
         case .failed where terms.guarantee == .untilDone: "A scheduled job has failed, and has missed its deadline"
         case .failed: "A scheduled job has failed or was cancelled, and is not repeated"
-        case .unfinished: "A scheduled job has started, but no end was recorded"
+        case .unfinished:
+            "A scheduled job has started, but no end was recorded. It may have succeeded, so check that before you repeat it"
+        case .blocked: "A scheduled job has missed its deadline, because its lock was held"
         case .missed: "A scheduled job has missed its deadline, and no run was recorded"
         case .unknown:
             "A scheduled job has missed its deadline, unless its status shows that another process has run it"

@@ -42,18 +42,20 @@ final class JobRunner {
         let job: PeriodicJob = job(for: occurrence)
         // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
         var last: Result<JobStateMachine.Step, LockError> = .success(.release)
-        _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) { lease in
+        let start: Int64 = now
+        _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) { timeout in
+            bookkeeper.lockWasHeld(by: timeout.holderName, since: start)
+        } _: { lease in
             do throws(LockError) {
                 last = .success(try await prepare(job, under: lease))
             } catch {
                 last = .failure(error)
             }
             guard case .success(.run) = last else { return }
-            let hasSucceeded: Bool = try await job.attempt(
-                runBody, service.terms.guarantee, under: lease, service.keys.times
-            ).value
+            let (hasSucceeded, end) = try await job.attempt(
+                runBody, service.terms.guarantee, under: lease, service.keys.times)
             // The records come first, because they decide whether the run is repeated.
-            if hasSucceeded { await bookkeeper.close(occurrence, error: nil, under: lease) }
+            if hasSucceeded { await bookkeeper.close(success: end, under: lease) }
         }
         switch try last.get() {
         case .skip: reportSkip(of: job, occurrence)

@@ -3,6 +3,14 @@ import Reactor
 
 /// One caller's attempt to run one occurrence of a job. The job's lock keeps runs apart; the record keeps them from repeating.
 struct PeriodicJob {
+    /// The end of a run whose body has returned.
+    struct RunEnd {
+        let attempt: RunAttempt
+        let time: ContinuousClock.Instant
+        /// Why the attempt is not recorded.
+        let writeError: LockError?
+    }
+
     private static let longestPeriod: Duration = .seconds(366 * 86_400)
 
     private let client: LockClient
@@ -79,7 +87,7 @@ struct PeriodicJob {
                 return .alreadyDone
             }
             let (value, end) = try await attempt(body, guarantee, under: lease, request.terms.times)
-            if guarantee == .untilDone, end == .failed {
+            if guarantee == .untilDone, end.attempt.result == .failed {
                 client.observer.log(.warning, "A run was cancelled, and is still due", ["names": [.string(lease.name)]])
             }
             return .ran(value)
@@ -95,7 +103,7 @@ struct PeriodicJob {
 
     nonisolated(nonsending) func attempt<Result>(
         _ body: LockBody.Closure<Result>, _ guarantee: RunGuarantee, under lease: Lease, _ times: LockTimes
-    ) async throws -> (value: Result, end: RunAttempt.Result) {
+    ) async throws -> (value: Result, end: RunEnd) {
         try lease.checkValid()
         var attempt = RunAttempt(
             occurrence: occurrence.instant, period: period, started: client.clock.wallTime,
@@ -112,16 +120,23 @@ struct PeriodicJob {
         }
         // A body that was cancelled may have returned early.
         attempt.result = Task.isCancelled ? .failed : .succeeded
+        let time: ContinuousClock.Instant = client.clock.now
         if guarantee == .untilDone, attempt.result == .succeeded { await recordSuccess(lease, times) }
-        await record(attempt, under: lease, times)
-        return (result, attempt.result)
+        let error: LockError? = await record(attempt, under: lease, times)
+        return (result, RunEnd(attempt: attempt, time: time, writeError: error))
     }
 
-    /// Records an attempt, and ignores failures because only operators need the record. It is written only under a
+    /// Records an attempt. A failure stops no run, because only reports need the record. It is written only under a
     /// valid lease, or it could overwrite the attempt of the next holder.
-    private func record(_ attempt: RunAttempt, under lease: Lease, _ times: LockTimes) async {
-        guard lease.isValid else { return }
-        _ = await askAll(.lastAttempt(occurrence.name, writing: attempt, keeping: occurrence.retention), times)
+    @discardableResult
+    private func record(_ attempt: RunAttempt, under lease: Lease, _ times: LockTimes) async -> LockError? {
+        do {
+            try lease.checkValid()
+        } catch {
+            return error
+        }
+        let keys = JobKeys(client: client, name: occurrence.name, times: times, retention: occurrence.retention)
+        return await keys.write(attempt)
     }
 
     private func readSkip(afterWaiting wait: Duration?, _ times: LockTimes) async -> SkippedRun {
@@ -131,7 +146,8 @@ struct PeriodicJob {
         let run = LockStatus.Run.latest(of: runs.compactMap(\.lastRun))
         return SkippedRun(
             name: occurrence.name.string, occurrence: occurrence.instant, period: period, wait: wait, lastRun: run,
-            lastAttempt: RunAttempt.latest(of: attempts.compactMap(\.lastAttempt), since: run))
+            lastAttempt: RunAttempt.latest(of: attempts.compactMap(\.lastAttempt), since: run),
+            isNamedByCaller: period == nil)
     }
 
     /// Whether too many nodes show that no process with the attempt's holder name has the lock.

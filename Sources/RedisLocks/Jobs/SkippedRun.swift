@@ -8,12 +8,14 @@
 struct SkippedRun {
     let name: String
     let occurrence: Int64
-    /// `nil` if the caller named the occurrence.
+    /// `nil` for a calendar schedule, or if the caller named the occurrence.
     let period: Duration?
     /// How long the caller waited in vain for the job's lock; `nil` if it got the lock.
     let wait: Duration?
     let lastRun: LockStatus.Run?
     let lastAttempt: RunAttempt?
+    /// Whether the caller named the occurrence, as a repetition by hand does.
+    var isNamedByCaller: Bool = false
     /// Whether the last attempt is unfinished, although its process no longer holds the lock.
     var isAttemptCutOff: Bool = false
     /// Whether the job's account shows this occurrence under another schedule.
@@ -36,7 +38,7 @@ struct SkippedRun {
 
     /// What to tell the operator; `nil` if the skip is an ordinary duplicate.
     var warning: String? {
-        guard let reason else { return nil }
+        guard let (reason, advice) = explanation else { return nil }
         let start = lastAttempt.map { attempt in
             let holder = attempt.holderName.map { " by \(HolderName.quoted($0))" } ?? ""
             let schedule = attempt.period.map { ", with a period of \($0.inSeconds)" } ?? ""
@@ -51,27 +53,37 @@ struct SkippedRun {
         "occurrence \(occurrence) (\(Date(timeIntervalSince1970: Double(occurrence / 1000)).ISO8601Format()))"
     }
 
-    private var advice: String {
-        guard isBehindEarlierRun, (lastAttempt?.period ?? period) == period else {
-            return "If several schedules share this name, give each its own."
-        }
-        return "Shorten the job, start it less often, or let it wait longer for the lock."
-    }
+    private static let separateNames: String = "If several schedules share this name, give each its own."
 
-    private var reason: String? {
+    private var explanation: (reason: String, advice: String)? {
         if let later = lastRun?.occurrence, later > occurrence {
-            return "the later \(Self.describe(later)) is recorded"
+            return ("the later \(Self.describe(later)) is recorded", adviceAfterLaterRun)
         }
         let attempt = lastAttempt?.occurrence == occurrence ? lastAttempt : nil
-        // An attempt without a period may be a repetition of this very schedule.
-        let hasOtherPeriod: Bool = attempt?.period != nil && attempt?.period != period
-        if hasOtherPeriod || wasRunByOtherSchedule { return "another schedule has the same occurrence" }
+        if attempt != nil && hasOtherPeriod || wasRunByOtherSchedule {
+            return ("another schedule has the same occurrence", Self.separateNames)
+        }
         if isDone { return nil }
-        if isAttemptCutOff { return "its last run was cut off, and its lock was held for another purpose" }
-        if isBehindEarlierRun { return "the earlier run is not over" }
+        let patience: String = hasOtherPeriod ? Self.separateNames : "Let it wait longer for the lock."
+        if isAttemptCutOff { return ("its last run was cut off, and its lock was held for another purpose", patience) }
+        if isBehindEarlierRun {
+            let advice: String = "Shorten the job, start it less often, or let it wait longer for the lock."
+            return ("the earlier run is not over", hasOtherPeriod ? Self.separateNames : advice)
+        }
         if attempt?.result == .unfinished { return nil }
-        guard let wait else { return "a node counts it as done, but its record could not be read" }
+        guard let wait else {
+            return ("a node counts it as done, but its record could not be read", "Check the job's status.")
+        }
         guard wait >= Self.timeToRecord || lastAttempt?.result == .unfinished else { return nil }
-        return "it is due, but its lock was held for another purpose"
+        return ("it is due, but its lock was held for another purpose", patience)
+    }
+
+    /// An attempt without a period may be a repetition of this very schedule.
+    private var hasOtherPeriod: Bool { lastAttempt?.period != nil && lastAttempt?.period != period }
+
+    private var adviceAfterLaterRun: String {
+        guard isNamedByCaller else { return "\(Self.separateNames) Otherwise, compare your machines' clocks." }
+        return "No occurrence can run after a later one. To make up for it, see "
+            + "docs/reference/jobs-in-detail.md#repeating-a-run-that-failed."
     }
 }

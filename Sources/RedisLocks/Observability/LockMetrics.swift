@@ -53,6 +53,10 @@ final class LockMetrics: Sendable {
         Gauge(label: "redis_locks_job_failing", dimensions: [("service", name)])
     }
 
+    static func failedRecently(ofJob name: String) -> Gauge {
+        Gauge(label: "redis_locks_job_failed_recently", dimensions: [("service", name)])
+    }
+
     func replanted(at node: String) -> Counter {
         counter("redis_locks_replanted_total", [("node", node)])
     }

@@ -19,13 +19,15 @@ package enum HolderName {
 
     /// Quotes a name for a message. Another process chose it, so characters that could break a log line or control a
     /// terminal are escaped.
-    static func quoted(_ name: String) -> String {
+    static func quoted(_ name: String) -> String { "\"\(escaped(name))\"" }
+
+    static func escaped(_ name: String) -> String {
         let shown: [String] = name.unicodeScalars.map { scalar in
             let category = scalar.properties.generalCategory
             let isControl =
                 scalar.properties.isBidiControl || [.control, .lineSeparator, .paragraphSeparator].contains(category)
             return isControl ? scalar.escaped(asASCII: true) : String(scalar)
         }
-        return "\"\(shown.joined())\""
+        return shown.joined()
     }
 }

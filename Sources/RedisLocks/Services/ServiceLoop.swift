@@ -56,11 +56,14 @@ struct ServiceLoop: Sendable {
     }
 
     /// Runs `body` under the lock, and returns `false` if somebody else keeps it or the shutdown begins first.
-    func hold(_ request: LockRequest, _ body: LockBody.Closure<Void>) async throws -> Bool {
+    func hold(
+        _ request: LockRequest, onTimeout: (LockError) -> Void = { _ in }, _ body: LockBody.Closure<Void>
+    ) async throws -> Bool {
         let lease: Lease?
         do {
             lease = try await Standby(client: client, request: request).acquire()
         } catch let error as LockError where error.code == .waitTimedOut {
+            onTimeout(error)
             return false
         }
         guard let lease else { return false }

@@ -37,9 +37,10 @@ enum ReferenceRecipes: RecipeContext {
             let status = try await locks.withLock("report") { _ in try await locks.status(of: "report") }
             if let failed = status.lastAttempt, failed.result != .succeeded {
                 if status.lastRun?.occurrence == failed.occurrence { try await locks.forgetLastRun(of: "report") }
-                try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
+                let outcome = try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
                     try await save(fence: lease.fencingToken)
                 }
+                print(outcome)
             }
             // end
         },

@@ -68,7 +68,7 @@ struct SkippedJobTests {
                 let outcome = try await skip(1, .seconds(2))
                 #expect(outcome == .runningElsewhere)
             }
-            #expect(warnings.all.count == 1)
+            #expect(warnings.all.count == 1 && !warnings.all[0].contains("several schedules"))
             await bed.advance(by: .seconds(1))
             try await bed.locks.runOnce("x", occurrence: 1, guarantee: guarantee, wait: .seconds(1)) { _ in
                 let same = try await skip(1, .seconds(2))
@@ -85,6 +85,17 @@ struct SkippedJobTests {
             }
             #expect(try await skip(1, .seconds(2)) == .runningElsewhere && warnings.all.count == 3)
             try await holder.release()
+        }
+    }
+
+    @Test("A repetition that comes after a later run is told so, and no shared name is suspected")
+    func lateRepetition() async throws {
+        try await withBed { bed, warnings in
+            try await bed.locks.runOnce("x", every: Self.hour) { _ in }
+            #expect(try await bed.locks.runOnce("x", occurrence: 1) { _ in 1 } == .alreadyDone)
+            let warning = try #require(warnings.all.first)
+            #expect(warning.contains(/after a later one.*#repeating-a-run-that-failed/), "\(warning)")
+            #expect(!warning.contains("share"), "\(warning)")
         }
     }
 

@@ -72,6 +72,7 @@ final class ServiceProcess: Sendable {
 
     /// The gauge of its only job.
     var failing: Double? { metrics.recorders.first { $0.label == "redis_locks_job_failing" }?.lastValue }
+    var failedRecently: Double? { metrics.recorders.first { $0.label == "redis_locks_job_failed_recently" }?.lastValue }
     var missedRuns: Int64? { metrics.counters.first { $0.label == "redis_locks_missed_runs_total" }?.totalValue }
 
     func crash() {

@@ -58,6 +58,7 @@ groups:
       - alert: RedisLocksJobFailing
         expr: |
           last_over_time(redis_locks_job_failing[5m]) > 0
+          or last_over_time(redis_locks_job_failed_recently[5m]) > 0
           or increase(redis_locks_missed_runs_total[10m]) > 0
           or (
             last_over_time(redis_locks_missed_runs_total[10m]) > 0
@@ -68,7 +69,7 @@ groups:
         annotations:
           summary: "A run of the job {{ or $labels.exported_service $labels.service }} has not succeeded."
           description: >-
-            The log names the occurrence and the cause. If its work is still needed, see
+            The log names the occurrence, and what has happened. To repeat its work, or to end this alert without it, see
             docs/reference/jobs-in-detail.md#repeating-a-run-that-failed.
 
       - alert: RedisLocksServiceFailing

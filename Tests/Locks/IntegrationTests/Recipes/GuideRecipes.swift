@@ -126,12 +126,17 @@ enum GuideRecipes: RecipeContext {
         },
         Recipe("repeated job") {
             // begin: docs/reference/jobs-in-detail.md
+            let occurrence: Int64 = 1_767_225_600_000
             let status = try await locks.withLock("report") { _ in try await locks.status(of: "report") }
-            if let failed = status.lastAttempt, failed.result != .succeeded {
-                if status.lastRun?.occurrence == failed.occurrence { try await locks.forgetLastRun(of: "report") }
-                try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
-                    try await save(fence: lease.fencingToken)
-                }
+            let hasSucceeded = status.lastAttempt?.occurrence == occurrence && status.lastAttempt?.result == .succeeded
+            if status.lastRun?.occurrence == occurrence, !hasSucceeded { try await locks.forgetLastRun(of: "report") }
+            let outcome = try await locks.runOnce("report", occurrence: occurrence, wait: .seconds(60)) { lease in
+                try await save(fence: lease.fencingToken)
+            }
+            switch outcome {
+            case .ran: print("The run has succeeded")
+            case .alreadyDone: print(hasSucceeded ? "It had succeeded before" : "A later run has started")
+            case .runningElsewhere: print("The lock is held, so try again later")
             }
             // end
         },

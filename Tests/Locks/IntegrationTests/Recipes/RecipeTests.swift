@@ -204,18 +204,27 @@ struct RecipeTests {
         }
     }
 
-    @Test("The recipe that repeats a failed run does not repeat the successful run before it")
-    func failedUntilDone() async throws {
+    @Test(
+        "The recipe repeats an occurrence that has failed or never started, unless it or a later one has succeeded",
+        arguments: [
+            ([-1: true, 0: false], 1), ([-1: true], 1), ([0: true], 0), ([0: false, 1: true], 0),
+        ] as [([Int64: Bool], Int)], [RunGuarantee.atMostOnce, .untilDone])
+    func repetition(history: (successes: [Int64: Bool], writes: Int), guarantee: RunGuarantee) async throws {
         let recipe = try #require(Recipe.all.first { $0.testDescription == "repeated job" })
         try await withProcess { bed, process in
+            let occurrence: Int64 = 1_767_225_600_000
             try await bed.advanceUntilDone {
-                try await process.locks.runOnce("report", occurrence: 2, guarantee: .untilDone) { _ in }
-                _ = try? await process.locks.runOnce("report", occurrence: 3, guarantee: .untilDone) { _ in
-                    throw CancellationError()
+                for (offset, succeeds) in history.successes.sorted(by: { $0.key < $1.key }) {
+                    _ = try? await process.locks.runOnce(
+                        "report", occurrence: occurrence + offset, guarantee: guarantee
+                    ) { _ in
+                        if !succeeds { throw CancellationError() }
+                    }
                 }
                 try await process.run(recipe)
             }
-            #expect(try await bed.locks.status(of: "report").lastRun?.occurrence == 3)
+            let last = try #require(try await bed.locks.status(of: "report").lastRun)
+            #expect(process.store.writes == history.writes && last.occurrence >= occurrence && !last.isForgotten)
         }
     }
 

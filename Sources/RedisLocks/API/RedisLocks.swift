@@ -541,7 +541,7 @@ public final class RedisLocks: Service, Sendable {
     ///     let outcome = try await locks.runOnce("report", occurrence: failed.occurrence) { lease in
     ///         try await save(fence: lease.fencingToken)
     ///     }
-    ///     print(outcome)  // Anything but `ran` means that another run came first.
+    ///     print(outcome)  // The body has run only if this is `ran`.
     /// }
     /// ```
     ///

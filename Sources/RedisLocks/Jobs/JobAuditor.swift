@@ -12,6 +12,8 @@ struct JobAuditor {
             case missed
             /// No run could start, because the lock was held at the deadline.
             case blocked(holder: String?)
+            /// This process did not see the lock at the deadline, but an earlier run may still be going.
+            case behindRun(holder: String?)
             /// The deadline has passed, and the records cannot be read.
             case unknown
         }
@@ -157,11 +159,18 @@ struct JobAuditor {
 
     private mutating func reportGap(in assessment: JobAssessment) -> [Finding] {
         guard let gap = assessment.gap else { return [] }
-        return report(.missed, of: gap).map { finding in
-            let deadline: Int64 = terms.deadline(of: finding.occurrences.lowerBound)
-            guard let hold, hold.time.contains(deadline) else { return finding }
-            return Finding(kind: .blocked(holder: hold.holder), occurrences: finding.occurrences, count: finding.count)
+        return report(.missed, of: gap).map {
+            Finding(
+                kind: kind(ofMissed: $0.occurrences.lowerBound, in: assessment), occurrences: $0.occurrences,
+                count: $0.count)
         }
+    }
+
+    private func kind(ofMissed occurrence: Int64, in assessment: JobAssessment) -> Finding.Kind {
+        if let hold, hold.time.contains(terms.deadline(of: occurrence)) { return .blocked(holder: hold.holder) }
+        guard assessment.standing == .running, let run = assessment.records.lastAttempt, run.result == .unfinished
+        else { return .missed }
+        return .behindRun(holder: run.holderName)
     }
 
     private mutating func report(_ kind: Finding.Kind, of occurrence: Int64) -> [Finding] {

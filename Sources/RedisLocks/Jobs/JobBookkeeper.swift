@@ -21,6 +21,7 @@ final class JobBookkeeper: Sendable {
     }
 
     func watch() async {
+        defer { reporter.recentFailure.refreshLater() }
         while !loop.isOver {
             let pause: Duration = auditor.withLock { $0.timeUntilRead(at: now) }
             let untilGaugeChanges: Duration = reporter.recentFailure.refresh() ?? pause
@@ -50,10 +51,11 @@ final class JobBookkeeper: Sendable {
         if let account = records.account, service.terms.hasOtherSchedule(than: account) {
             reporter.scheduleChanged(from: account, before: occurrence)
         }
-        ownRun.withLock { $0 = (lease, start) }
         let isFailing: Bool = auditor.withLock { $0.isFailing }
         await write(service.terms.account(of: occurrence, isFailing ? .recovering : .running), under: lease)
     }
+
+    func runStarted(under lease: Lease) { ownRun.withLock { $0 = (lease, now) } }
 
     func close(_ occurrence: Int64, error: any Error, under lease: Lease) async {
         noteOwnRun(isEnding: true)
@@ -66,9 +68,12 @@ final class JobBookkeeper: Sendable {
         noteOwnRun(isEnding: true)
         let occurrence: Int64 = end.attempt.occurrence
         let review: JobAuditor.Review = audit { $0.runEnded(occurrence, hasSucceeded: true, at: now) }
+        let wasOver: Bool = loop.isOver
         let error: LockError? = await SuccessWriter(service: service, end: end, lease: lease).repeatFailedWrite()
         // A missing permission would be logged after every run, and does not keep the account from showing the success.
         if let error, error.code != .misconfigured { reporter.cannotRecordSuccess(of: occurrence, error) }
+        // A shutdown that has ended the repetitions must not wait for one more write.
+        if error != nil, !wasOver, loop.isOver { return }
         // The attempt is proof enough, so this write is worth neither a warning nor the lease.
         guard var account = review.settlement, lease.remaining > service.keys.times.nodeTimeout else { return }
         account.token = lease.fencingToken

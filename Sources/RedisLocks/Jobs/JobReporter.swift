@@ -46,7 +46,7 @@ struct JobReporter: Sendable {
                 metadata["last_occurrence"] = "\(finding.occurrences.upperBound)"
                 metadata["count"] = "\(finding.count)"
             }
-            if case .blocked(let holder?) = finding.kind { metadata["holder"] = "\(HolderName.escaped(holder))" }
+            metadata["holder"] = Self.holder(in: finding.kind).map { "\(HolderName.escaped($0))" }
             if clockLead > JobTerms.grace {
                 text += ". This machine's clock is ahead of the server's, so synchronize the clocks"
                 metadata["clock_ahead_by"] = "\(Duration.milliseconds(clockLead).inSeconds)"
@@ -90,9 +90,18 @@ struct JobReporter: Sendable {
         case .unfinished:
             "A scheduled job has started, but no end was recorded. It may have succeeded, so check that before you repeat it"
         case .blocked: "A scheduled job has missed its deadline, because its lock was held"
+        case .behindRun:
+            "A scheduled job has missed its deadline. An earlier run has no end yet, and may have held its lock"
         case .missed: "A scheduled job has missed its deadline, and no run was recorded"
         case .unknown:
             "A scheduled job has missed its deadline, unless its status shows that another process has run it"
+        }
+    }
+
+    private static func holder(in kind: JobAuditor.Finding.Kind) -> String? {
+        switch kind {
+        case .blocked(let holder), .behindRun(let holder): holder
+        case .failed, .unfinished, .missed, .unknown: nil
         }
     }
 

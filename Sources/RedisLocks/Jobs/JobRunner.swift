@@ -43,8 +43,9 @@ final class JobRunner {
         // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
         var last: Result<JobStateMachine.Step, LockError> = .success(.release)
         let start: Int64 = now
-        _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) { timeout in
-            bookkeeper.lockWasHeld(by: timeout.holderName, since: start)
+        var timeout: LockError?
+        _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) {
+            timeout = $0
         } _: { lease in
             do throws(LockError) {
                 last = .success(try await prepare(job, under: lease))
@@ -57,6 +58,7 @@ final class JobRunner {
             // The records come first, because they decide whether the run is repeated.
             if hasSucceeded { await bookkeeper.close(success: end, under: lease) }
         }
+        if let timeout { bookkeeper.lockWasHeld(by: await holder(after: timeout), since: start) }
         switch try last.get() {
         case .skip: reportSkip(of: job, occurrence)
         case .tooEarly:
@@ -66,6 +68,12 @@ final class JobRunner {
                     + "\(Self.maximumLead.inSeconds) ahead of the server's clock; synchronize the clocks.")
         default: break
         }
+    }
+
+    /// A waiter does not ask Redis for a lock that its own client holds, so its error has no name then.
+    private nonisolated(nonsending) func holder(after timeout: LockError) async -> String? {
+        let isOwn: Bool = await loop.client.engine.lease(of: service.keys.name) != nil
+        return isOwn ? loop.client.configuration.holderName : timeout.holderName
     }
 
     private func job(for instant: Int64) -> PeriodicJob {
@@ -103,6 +111,7 @@ final class JobRunner {
     private nonisolated(nonsending) func runBody(under lease: Lease) async throws -> Bool {
         let occurrence: Int64 = machine.occurrence
         runID = PeriodicJob.makeRunID()
+        bookkeeper.runStarted(under: lease)
         var thrown: (any Error)?
         do {
             try await service.body(lease, Date(milliseconds: occurrence))

@@ -28,6 +28,15 @@ final class RecentFailureGauge: Sendable {
         refresh()
     }
 
+    /// For a service that ends in a process that lives on.
+    func refreshLater() {
+        guard let left = refresh() else { return }
+        clock.detach {
+            try? await self.clock.sleep(for: left)
+            self.refresh()
+        }
+    }
+
     /// Records the present value, and returns the time after which it changes by itself.
     @discardableResult
     func refresh() -> Duration? {

@@ -84,6 +84,7 @@ struct SkippedRun {
     private var adviceAfterLaterRun: String {
         guard isNamedByCaller else { return "\(Self.separateNames) Otherwise, compare your machines' clocks." }
         return "No occurrence can run after a later one. To make up for it, see "
-            + "docs/reference/jobs-in-detail.md#repeating-a-run-that-failed."
+            + "docs/reference/jobs-in-detail.md#repeating-a-run-that-failed. If this was no repetition, check that no other "
+            + "schedule has this name, and compare your machines' clocks."
     }
 }

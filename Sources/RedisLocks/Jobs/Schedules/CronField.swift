@@ -74,6 +74,9 @@ struct CronField: Sendable, CustomStringConvertible {
         let named: Int? = kind.names.firstIndex { $0 == text || $0.prefix(3) == text }
         if let named { return kind.range.lowerBound + named }
         if let value = number(text), kind.range.contains(value) { return value }
+        if text == "l", kind.range == Kind.day.range {
+            throw CronLine.Failure(reason: "use `.monthly(day: 31, …)`, which runs on the last day of every month")
+        }
         let names: String = kind.names.first.map { " or names such as `\($0.prefix(3))`" } ?? ""
         throw CronLine.Failure(
             reason: "use \(kind.range.lowerBound) to \(kind.range.upperBound)\(names), with `*`, `,`, `-` and `/`")

@@ -62,8 +62,8 @@ struct CronLine: Sendable, CustomStringConvertible {
         // The text is not repeated, because a command in it could contain a secret.
         guard fields.count == 5 else {
             let days: String =
-                ". If the line is from AWS or Quartz, which count Sunday as 1 and not as 0, also write the days of the "
-                + "week as names, such as `mon-fri`"
+                ". From a line of AWS, drop `cron(`, the year and `)`, and from one of Quartz, the first field and any year. "
+                + "Both count Sunday as 1 and not as 0, so write the days of the week as names, such as `mon-fri`"
             throw Failure(
                 reason:
                     "a cron line of \(fields.count) field\(fields.count == 1 ? "" : "s"); write the minute, hour, "

@@ -87,7 +87,7 @@ struct CronTests {
         "A bad line is refused with the name of its field",
         arguments: [
             ("", "0 fields"), ("0 3 * *", "4 fields"), ("0 0 3 * * *", "6 fields"),
-            ("0 9 ? * 2-6 *", "`mon-fri`"), ("0 0 9 ? * 2-6 *", "`mon-fri`"),
+            ("0 18 L * ?", ".monthly(day: 31"), ("0 9 ? * 2-6 *", "`mon-fri`"), ("0 0 9 ? * 2-6 *", "`mon-fri`"),
             ("@reboot", #"shorthand "@reboot""#),
             ("@every 5m", #"after "@every""#), ("@daily curl -u a:secret", "more text"),
             ("0 3 * * * curl -u a:secret", "8 fields"),

@@ -60,7 +60,49 @@ struct JobReportTests {
         }
     }
 
+    @Test("A lock that the job's own client holds by hand is reported with that client's name")
+    func heldByOwnClient() async throws {
+        try await ServiceBed.with {
+            $0.holderName = "web-1"
+        } test: { bed, test in
+            let only = try process(test)
+            await bed.advance(by: .seconds(590))
+            async let _ = only.locks.withLock("job") { _ in try await test.work(for: 200) }
+            await bed.advance(by: .seconds(140))
+            #expect(test.logged(Self.lockWasHeld) == 1 && test.errors.map { $0.metadata["holder"] } == ["web-1"])
+        }
+    }
+
+    @Test("A process that starts during a long run names that run, and not an outage")
+    func startDuringLongRun() async throws {
+        try await ServiceBed.with {
+            $0.holderName = "web-1"
+        } test: { bed, test in
+            let old = try process(test) { _ in try await test.work(for: 2000) }
+            await bed.advance(by: .seconds(1))
+            await old.group.triggerGracefulShutdown()
+            await bed.advance(by: .seconds(900))
+            let new = try process(test)
+            await bed.advance(by: .seconds(1))
+            #expect(new.missedRuns == 1 && test.logged("may have held its lock") == 1)
+            #expect(test.errors.map { $0.metadata["holder"] } == ["web-1"])
+        }
+    }
+
     // MARK: The alert
+
+    @Test("The gauge of a recent loss also returns to 0 if the service has ended meanwhile")
+    func endedService() async throws {
+        try await ServiceBed.with { bed, test in
+            let only = try process(test, period: 10) { if $0 == 0 { throw ServiceBed.Trouble() } }
+            await bed.advance(by: .seconds(11))
+            only.task.cancel()
+            await bed.advance(by: .seconds(290))
+            #expect(only.failedRecently == 1)
+            await bed.advance(by: .seconds(10))
+            #expect(only.failedRecently == 0)
+        }
+    }
 
     @Test("A loss stays visible for five minutes, although the next run succeeds at once")
     func recentFailure() async throws {

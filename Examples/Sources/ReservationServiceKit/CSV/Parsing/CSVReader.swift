@@ -9,6 +9,9 @@ struct CSVReader {
         var flaw: String?
     }
 
+    /// A longer cell is neither tidied nor parsed, because some of that takes quadratic time.
+    static let maximumCellBytes: Int = 65_536
+
     private static let quote = UInt8(ascii: "\"")
     private static let advice = "put the whole cell in quotes and double each quote inside it, as in \"12\"\" record\""
 
@@ -20,13 +23,17 @@ struct CSVReader {
         self.separator = separator
     }
 
+    var isAtEnd: Bool { rest.isEmpty }
+
+    static func isTooLong(_ cell: String) -> Bool { cell.utf8.count > maximumCellBytes }
+
     /// Returns the next record, with tidied cells. After a stray quote it continues with the next cell, so that later
     /// mistakes are found too.
     mutating func next() -> Record? {
         guard !rest.isEmpty else { return nil }
         var record = Record()
         while true {
-            record.cells.append(CellText.tidy(readCell(flaw: &record.flaw)))
+            record.cells.append(Self.tidy(readCell(flaw: &record.flaw)))
             let end = rest.popFirst()
             if end == separator { continue }
             if end == 0x0D, rest.first == 0x0A { rest.removeFirst() }
@@ -34,10 +41,12 @@ struct CSVReader {
         }
     }
 
+    private static func tidy(_ cell: String) -> String { isTooLong(cell) ? cell : CellText.tidy(cell) }
+
     private mutating func readCell(flaw: inout String?) -> String {
         let start = readPlain(stoppingAtQuote: true)
         guard rest.first == Self.quote else { return start }
-        guard CellText.tidy(start).isEmpty else {
+        guard Self.tidy(start).isEmpty else {
             let parts = (start + readPlain(stoppingAtQuote: false)).utf8.split(
                 separator: Self.quote, omittingEmptySubsequences: false)
             // Some programs double the quotes of a cell without enclosing it.
@@ -52,7 +61,7 @@ struct CSVReader {
             flaw = "a quote (\") is not closed: \(Self.advice)"
             return ""
         }
-        if !CellText.tidy(readPlain(stoppingAtQuote: false)).isEmpty {
+        if !Self.tidy(readPlain(stoppingAtQuote: false)).isEmpty {
             flaw = "a quote (\") is out of place or not closed: \(Self.advice)"
         }
         return text

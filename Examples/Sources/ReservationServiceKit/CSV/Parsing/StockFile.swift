@@ -42,10 +42,10 @@ package struct StockFile {
         nearMisses = NearMiss.all(in: table, decimalMark: decimalMark)
         unavailable = UnavailableSeats(table)
         notes = [saved.note].compactMap(\.self)
-        if case let ignored = header.ignored.map(CellText.quoted), !ignored.isEmpty {
-            notes.append("Ignored the column\(ignored.count == 1 ? "" : "s") \(ignored.joined(separator: ", ")).")
+        if case let ignored = header.ignored, !ignored.isEmpty {
+            notes.append("Ignored the column\(ignored.count == 1 ? "" : "s") \(StockHeader.list(ignored)).")
         }
-        notes += reader.notes + nearMisses.map { "Warning: \($0.sentence)." } + unavailable.warnings
+        notes += reader.notes + nearMisses.prefix(20).map { "Warning: \($0.sentence)." } + unavailable.warnings
         for (done, cells) in table.rows.enumerated() {
             if done > 0, done.isMultiple(of: Self.progressStep) {
                 progress("Checked \(done) of \(table.rows.count) rows")

@@ -84,10 +84,11 @@ struct StockHeader {
         for cause in causes { refusal.add(row: row, cause) }
     }
 
-    var titleList: String {
-        let filled = titles.filter { !$0.isEmpty }
-        return "The file's column titles are \(filled.prefix(80).map(CellText.quoted).joined(separator: ", "))"
-            + (filled.count > 80 ? ", ..." : "")
+    var titleList: String { "The file's column titles are \(Self.list(titles.filter { !$0.isEmpty }))" }
+
+    static func list(_ titles: [String]) -> String {
+        let shown: String = titles.prefix(80).map(CellText.quoted).joined(separator: ", ")
+        return titles.count > 80 ? "\(shown), and \(titles.count - 80) more" : shown
     }
 
     /// A title such as `qty` may mean either column, so it is never guessed.

@@ -12,6 +12,7 @@ struct StockTable {
 
     /// The number of rows that are searched for the header.
     private static let headerRows = 100
+    private static let headerBytes: Int = 65_536
 
     let separator: Character
     let header: StockHeader
@@ -45,11 +46,22 @@ struct StockTable {
                 record.cells != ["```"]
             {
                 // The condition skips the repeated header of concatenated files, and the code fence of a pasted file.
-                rows.append(Row(number: number, cells: record.cells))
+                add(record.cells, asRow: number)
             }
             guard rows.count <= Inventory.maximumLevels else { throw tooLong }
         }
         if rows.isEmpty, refusal.isEmpty { throw ImportRefusal(row: headerRow, "there are no rows below this header") }
+    }
+
+    /// Refuses a long cell in a column that we read. Of another long cell, the checks of ignored columns get the beginning.
+    private mutating func add(_ cells: [String], asRow number: Int) {
+        guard cells.contains(where: CSVReader.isTooLong) else { return rows.append(Row(number: number, cells: cells)) }
+        let row: Row = Row(number: number, cells: cells)
+        let flawed: [StockColumn] = StockColumn.allCases.filter { header.has($0) && CSVReader.isTooLong(self[row, $0]) }
+        for column in flawed { refusal.add(row: number, column, "the cell is longer than 64 KiB: shorten it") }
+        guard flawed.isEmpty else { return }
+        let short: [String] = cells.map { CSVReader.isTooLong($0) ? String($0.unicodeScalars.prefix(100)) : $0 }
+        rows.append(Row(number: number, cells: short))
     }
 
     /// Returns an empty string if the file has no such column.
@@ -86,14 +98,21 @@ struct StockTable {
     private static func findHeader(
         in bytes: [UInt8], mapping: StockHeader.Mapping, item: String?
     ) throws(ImportRefusal) -> (offset: Int, separator: UInt8, header: StockHeader) {
-        let top = bytes.prefix(65_536)
+        let top = bytes.prefix(headerBytes + 1)
         var best: (offset: Int, separator: UInt8, header: StockHeader)?
         var bestRank: (score: Int, width: Int) = (0, 0)
+        // The score of the best row that does not end within `top`.
+        var cutScore: Int?
         for line in top.split(whereSeparator: { $0 == 0x0A || $0 == 0x0D }).prefix(headerRows) {
             for separator in ",;\t|".utf8 {
                 var reader = CSVReader(top[line.startIndex...], separator: separator)
-                guard let record = reader.next(), record.flaw == nil else { continue }
+                guard let record = reader.next() else { continue }
                 let header = StockHeader(record.cells, mapping: mapping, item: item)
+                if reader.isAtEnd, bytes.count > top.count {
+                    cutScore = max(cutScore ?? 0, header.score)
+                    continue
+                }
+                guard record.flaw == nil else { continue }
                 if header.positions.count > 1, header.namesItem { return (line.startIndex, separator, header) }
                 // If no title is known, the error message shows the first of the widest rows.
                 let rank: (score: Int, width: Int) = (header.score, header.titles.count)
@@ -103,10 +122,15 @@ struct StockTable {
                 }
             }
         }
+        if let cutScore, cutScore > bestRank.score || best == nil {
+            throw ImportRefusal(
+                "no header ends within the first 64 KiB of the file: shorten the titles, close any open quote, and "
+                    + "remove the text above the header")
+        }
         if let best, bestRank.score > 0 || !mapping.isEmpty { return best }
         let known: String = StockColumn.allCases.map(\.rawValue).joined(separator: ", ")
         throw ImportRefusal(
-            "none of the first \(headerRows) rows is a header with known columns (the columns are \(known)). Add "
+            "none of the first \(headerRows) rows\(cutScore == nil ? "" : " within the first 64 KiB") is a header with known columns (the columns are \(known)). Add "
                 + "a header, or map your own titles: pass --column item=TITLE, and either --column seat=TITLE for "
                 + "seats, --column on_hand=TITLE for the units that are not sold yet, or --column capacity=TITLE for all units. "
                 + "\(best?.header.titleList ?? "")")

@@ -36,7 +36,7 @@ import ServiceLifecycle
 /// The guarantees also hold against other programs that write to the file. Constraints and triggers refuse an oversell,
 /// negative stock, a seat that is sold twice, a reservation that is resolved twice, and any change to the ledger.
 /// See `docs/operating/stores.md#sqlite` for backups and limits.
-public final class SQLiteReservationStore: ReservationStore, Service {
+public final class SQLiteReservationStore: ReservationStore, DatedStore, Service {
     /// The timeouts, concurrency limits and clock of a SQLite store.
     ///
     /// ```swift
@@ -92,6 +92,8 @@ public final class SQLiteReservationStore: ReservationStore, Service {
 
     let connections: Connections
     private let configuration: Configuration
+
+    package var date: Date { configuration.now() }
 
     private init(_ connections: Connections, _ configuration: Configuration) {
         self.connections = connections

@@ -334,6 +334,34 @@ tests:
         eval_time: 1h
         exp_samples: [{ labels: '{alertname="ReservationsUnavailable"}', value: 1 }]
 
+  - name: Payments that all end as busy are reported, although the holds succeed
+    interval: 1m
+    input_series:
+      - series: 'reservations_outcomes_total{operation="reserve", outcome="held"}'
+        values: 0+100x60
+      - series: 'reservations_outcomes_total{operation="confirm", outcome="busy"}'
+        values: _x30 2+2x29
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: [{ labels: '{alertname="ReservationsUnavailable"}', value: 1 }]
+
+  - name: A repeated payment for a changed cart raises no alert, nor do a few busy payments while nobody reserves
+    interval: 1m
+    input_series:
+      - series: 'reservations_outcomes_total{operation="reserve", outcome="held"}'
+        values: 1x60
+      - series: 'reservations_outcomes_total{operation="confirm", outcome="hold-changed"}'
+        values: 0+1x60
+      - series: 'reservations_outcomes_total{operation="confirm", outcome="done"}'
+        values: 0x30 20+20x29
+      - series: 'reservations_outcomes_total{operation="confirm", outcome="busy"}'
+        values: 0x30 1+1x29
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: []
+
   - name: A few busy calls raise no alert
     interval: 1m
     input_series:

@@ -116,9 +116,11 @@ groups:
       - alert: ReservationsUnavailable
         expr: |
           sum by (cluster, namespace, job, outcome) (rate(reservations_outcomes_total{outcome=~"unavailable|misconfigured"}[3m])) > 0
-          or (
-            sum by (cluster, namespace, job, outcome) (rate(reservations_outcomes_total{outcome="busy"}[3m]))
-            > ignoring (outcome) 0.5 * sum by (cluster, namespace, job) (rate(reservations_outcomes_total{operation="reserve"}[3m]))
+          or max without (operation) (
+            sum by (cluster, namespace, job, operation, outcome) (rate(reservations_outcomes_total{outcome="busy"}[3m]))
+            > ignoring (outcome) group_left 0.5 * sum by (cluster, namespace, job, operation) (
+              rate(reservations_outcomes_total{operation=~"reserve|confirm"}[3m])
+            )
           )
         for: 5m
         labels:

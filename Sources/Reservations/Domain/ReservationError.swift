@@ -47,7 +47,8 @@ public struct ReservationError: Error, Sendable {
         /// create the bucket with ``ReservationService/restock(_:by:actor:key:)``.
         case unknownBucket(Bucket)
         /// The request was given up because too many requests competed at the same time, or because it timed out.
-        /// A payment also gets this code while the successor of its changed hold is still held.
+        /// A payment also gets this code while the successor of its changed hold is still held, which
+        /// ``ReservationError/heldSuccessor`` then names.
         ///
         /// Nothing was changed. Retry with the same idempotency key after ``ReservationError/retryAfter``.
         case busy
@@ -290,6 +291,12 @@ public struct ReservationError: Error, Sendable {
     ///
     /// It is 0 if the call failed before it reached the store.
     public let attempts: Int
+    /// The hold that has replaced the one for which ``ReservationService/applyPayment(_:to:for:)`` was called, if that is
+    /// still held. Otherwise it is `nil`.
+    ///
+    /// Apply the payment to this hold **only if it covers this hold's price**, because the buyer has changed the cart.
+    /// Otherwise ask again after ``retryAfter``.
+    public var heldSuccessor: ReservationID?
     /// Whether the request stayed in its waiting line although this call ended, for example because another task waits
     /// for it.
     var keepsPlace = false
@@ -330,6 +337,11 @@ public struct ReservationError: Error, Sendable {
         default: false
         }
     }
+}
+
+extension ReservationError {
+    /// The error's name in metrics and spans. A changed hold has its own, because it is no sign of an overload.
+    var outcome: String { heldSuccessor == nil ? code.name : "hold-changed" }
 }
 
 extension ReservationError: CustomStringConvertible {

@@ -13,8 +13,9 @@ extension ReservationError {
     ///   - title: A closure that returns an item's title in that language, or `nil` to use the item's name.
     /// - Returns: One or more sentences of plain text.
     public func sentence(in language: Language, titles title: (_ item: String) -> String?) -> String {
-        let named = ReservationError(
+        var named = ReservationError(
             code.renaming { item in title(item) ?? item }, message, retryAfter: retryAfter, attempts: attempts)
+        named.heldSuccessor = heldSuccessor
         return named.sentence(in: language)
     }
 }

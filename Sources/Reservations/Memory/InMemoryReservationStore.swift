@@ -24,7 +24,7 @@ import ServiceLifecycle
 /// This is the simplest implementation of ``ReservationStore``. Each method runs under one lock, which makes it a
 /// transaction. Nothing is written to disk, so the data is lost when the process exits. Use ``inject(_:times:)`` to
 /// simulate failures; see `docs/reference/testing.md#reservations`.
-public final class InMemoryReservationStore: ReservationStore, ClockedStore, Service {
+public final class InMemoryReservationStore: ReservationStore, ClockedStore, DatedStore, Service {
     /// A failure that a test can inject into the store.
     ///
     /// An affected call throws a ``StoreError`` with the code ``StoreError/Code/unavailable``.
@@ -78,10 +78,12 @@ public final class InMemoryReservationStore: ReservationStore, ClockedStore, Ser
     private let now: @Sendable () -> Date
     private let state = OutlinedMutex(State())
 
+    package var date: Date { now() }
+
     /// Creates an empty store.
     ///
     /// - Parameter now: The store's clock, which is the system clock by default. The store reads it once in each
-    ///   transaction. It should not run backwards.
+    ///   transaction, and a service also reads it to advise a wait. It should not run backwards.
     public init(now: @escaping @Sendable () -> Date = { Date() }) {
         self.now = now
         clock = .system

@@ -32,7 +32,7 @@ final class CallSpan: Sendable {
                     call.finish(with: nil)
                     return .success(value)
                 } catch {
-                    call.finish(with: error.code)
+                    call.finish(with: error)
                     return .failure(error)
                 }
             }
@@ -51,13 +51,14 @@ final class CallSpan: Sendable {
 
     func record(batchSize: Int) { attributes.withLock { $0.batchSize = batchSize } }
 
-    private func finish(with error: ReservationError.Code?) {
+    private func finish(with error: ReservationError?) {
         let collected: Attributes = attributes.withLock { $0 }
-        span.attributes["reservations.outcome"] = error?.name ?? collected.outcome
+        span.attributes["reservations.outcome"] = error?.outcome ?? collected.outcome
         span.attributes["reservations.batch_size"] = collected.batchSize
-        switch error {
+        switch error?.code {
+        case .busy where error?.heldSuccessor != nil: break
         case .busy, .unavailable, .outcomeUnknown, .closed, .misconfigured, .failed:
-            span.setStatus(SpanStatus(code: .error, message: error?.name))
+            span.setStatus(SpanStatus(code: .error, message: error?.outcome))
         // A refusal such as "sold out" is a correct answer.
         default: break
         }

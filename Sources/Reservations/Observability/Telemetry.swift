@@ -7,6 +7,8 @@ import Tracing
 /// idempotency key, because those may identify a person.
 final class Telemetry: Sendable {
     private static let warningInterval: Duration = .seconds(10)
+    /// The calls of the sweeper and the feed, for which no buyer has asked.
+    private static let ownOperations: Set<String> = ["sweep", "forget", "consume", "events"]
 
     let logger: Logger
     private let observer: (any ReservationObserver)?
@@ -123,10 +125,11 @@ final class Telemetry: Sendable {
         _ operation: String, _ error: ReservationError, by strategy: Strategy? = nil,
         since start: ContinuousClock.Instant
     ) {
-        metrics.outcome(operation, error.code.name, strategy: strategy?.name ?? "").increment()
+        metrics.outcome(operation, error.outcome, strategy: strategy?.name ?? "").increment()
         recordTime(operation, since: start)
         logger.log(
-            level: error.code.logLevel, "Reservation request refused",
+            level: error.code.logLevel,
+            Self.ownOperations.contains(operation) ? "A call to the store has failed" : "Reservation request refused",
             metadata: [
                 "operation": "\(operation)", "code": "\(error.code.name)", "attempts": "\(error.attempts)",
                 "error": "\(error.message)",

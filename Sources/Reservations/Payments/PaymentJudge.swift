@@ -57,20 +57,23 @@ struct PaymentJudge {
             case .held where isChanged: throw stillHeld(found)
             case .held, .expired:
                 throw ReservationError(
-                    .busy, "The store's clock was set back, so the hold is live again. Repeat the call.",
+                    .busy,
+                    "The store has found the hold expired, and then live again. Check its clock, and repeat the call.",
                     retryAfter: RetryAdvice.busy(attempts: 1))
             }
         }
     }
 
     private func stillHeld(_ successor: Reservation) -> ReservationError {
-        let remaining: Double = successor.expiresAt.timeIntervalSince1970 - Double(caller.clock.wallTime) / 1_000
+        let remaining: Double = successor.expiresAt.timeIntervalSince(caller.storeTime)
         let seconds: Int = max(Int(remaining.rounded(.up)), 1)
-        return ReservationError(
+        var error: ReservationError = ReservationError(
             .busy,
             "The hold was changed to \(successor.id), which this payment can still buy, so there is no verdict yet. "
-                + "Apply the payment to that hold if it covers its price, or ask again in \(seconds) s.",
+                + "Apply the payment to that hold only if it covers its price, or ask again in \(seconds) s.",
             retryAfter: .seconds(seconds))
+        error.heldSuccessor = successor.id
+        return error
     }
 
     private func bought(_ sale: Reservation) async throws(ReservationError) -> PaymentVerdict {

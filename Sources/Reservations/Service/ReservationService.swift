@@ -330,14 +330,15 @@ public final class ReservationService: Service, Sendable {
     ///   - ``ReservationError/Code/outOfStock(_:)`` or ``ReservationError/Code/itemNotOpen(_:opensAt:)`` if a late payment
     ///     may still get its units or seats. ``ReservationError/retryAfter`` says when to ask again.
     ///   - ``ReservationError/Code/busy`` if the hold was changed, and its successor is still held.
-    ///     ``ReservationError/retryAfter`` is the time until that expires.
+    ///     ``ReservationError/heldSuccessor`` names that hold, and ``ReservationError/retryAfter`` is the time until it expires.
     ///   - ``ReservationError/Code/notFound`` if the holder has no such reservation, for example after a restore or an erasure.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call for this payment is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the payment's id is invalid.
     public func applyPayment(_ payment: String, to id: ReservationID, for holder: String) async throws(ReservationError)
         -> PaymentVerdict
     {
-        try limits.check(holder: holder, key: payment)
+        try limits.check(holder: holder, key: nil)
+        try limits.check(payment, "/key", Wording("The payment's id", korean: "결제 번호"))
         let judge: PaymentJudge = PaymentJudge(
             caller: caller, resolver: resolver, payment: PaymentRefusal(reference: payment, id: id, holder: holder))
         return try await caller.withDeadline("confirm") { () async throws(ReservationError) in try await judge.verdict()

@@ -1,5 +1,11 @@
 import Reactor
 
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
 /// Runs the calls of the public API against the store, with their deadlines and retries.
 final class StoreCaller: Sendable {
     let store: any ReservationStore
@@ -16,6 +22,11 @@ final class StoreCaller: Sendable {
         clock = .of(store)
         timer = DeadlineTimer(clock: clock)
         reaper = Reaper(store: store, telemetry: telemetry, stallTime: configuration.stallTime)
+    }
+
+    /// The store's time of day, as far as this process knows it.
+    var storeTime: Date {
+        (store as? any DatedStore)?.date ?? Date(timeIntervalSince1970: Double(clock.wallTime) / 1_000)
     }
 
     /// Runs a call of the public API under one deadline and one span, and logs and counts its error.

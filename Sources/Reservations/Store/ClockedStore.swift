@@ -1,5 +1,16 @@
 import Reactor
 
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// A store whose time of day a test can set.
+package protocol DatedStore: ReservationStore {
+    var date: Date { get }
+}
+
 /// A store that lets its services run in virtual time.
 package protocol ClockedStore: ReservationStore {
     var clock: RuntimeClock { get }

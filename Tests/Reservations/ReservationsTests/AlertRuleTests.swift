@@ -30,6 +30,7 @@ struct AlertRuleTests {
                 async let _ = service.feed.consumer("mail", locks: bed.locks, from: .now) { _ in }.run()
                 async let _ = bed.locks.jobService("report", schedule: .every(.seconds(3600))) { _, _ in }.run()
                 await bed.advance(by: .seconds(1))
+                _ = try? await service.confirm(.make(), for: "ann")
                 func reserve() async {
                     _ = try? await bed.advanceUntilDone { try await service.reserve([Line(.counted("a"))], for: "ann") }
                     store.heal()

@@ -17,7 +17,8 @@ extension Problem {
         case .seatUnavailable(let conflicts, let yours, let alternatives):
             [("conflicts", conflicts.json), ("yours", yours.json), ("alternatives", alternatives.json)]
         case .unknownBucket(let bucket): [("bucket", bucket.json)]
-        case .busy: [("attempts", .int(error.attempts))]
+        case .busy:
+            [("attempts", .int(error.attempts)), ("heldSuccessor", error.heldSuccessor.map { .string("\($0)") })]
         case .holdExpired(let time): [("state", .string("expired")), ("resolvedAt", .time(time))]
         case .alreadyConfirmed(let time): [("state", .string("confirmed")), ("resolvedAt", .time(time))]
         case .alreadyCancelled(let time): [("state", .string("cancelled")), ("resolvedAt", .time(time))]

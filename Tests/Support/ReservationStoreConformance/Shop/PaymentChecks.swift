@@ -147,6 +147,7 @@ enum PaymentChecks {
             } catch let error as ReservationError {
                 try check(
                     error.isRetryable && error.retryAfter ?? .zero > .seconds(60), "\(error) has no time to ask again.")
+                try same(error.heldSuccessor, last.id, "The error's successor")
             }
             try same(try await shop.stored(last), last, "The successor")
             let verdict = try await shop.pay(last)

@@ -313,6 +313,8 @@ public final class LockTestBed: Sendable {
     /// #expect(!held.isValid)
     /// ```
     ///
+    /// With ``Loss/taken``, somebody else then holds the lock for 60 virtual seconds.
+    ///
     /// To test a `withLock` call, call this method from inside its body. The lease is then certain to be lost before
     /// the body ends, and the body's task is cancelled.
     ///

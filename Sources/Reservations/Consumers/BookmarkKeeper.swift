@@ -18,7 +18,7 @@ struct BookmarkKeeper: Sendable {
         if try await save(first, replacing: nil) {
             logger.notice("A new consumer of the feed begins", metadata: ["bookmark": "\(first.bookmark)"])
         }
-        guard let position = try await read() else { throw Self.unsaved }
+        guard let position = try await read() else { throw Self.unsaved(first.bookmark) }
         return position
     }
 
@@ -27,7 +27,7 @@ struct BookmarkKeeper: Sendable {
         let stored: ConsumerPosition = try await load()
         guard stored.token <= token else { throw StaleFence(token: token, seen: stored.token) }
         let own: ConsumerPosition = ConsumerPosition(bookmark: stored.bookmark, token: token)
-        guard try await save(own, replacing: stored.bookmark) else { throw Self.unsaved }
+        guard try await save(own, replacing: stored.bookmark) else { throw Self.unsaved(stored.bookmark) }
         return stored.bookmark
     }
 
@@ -52,7 +52,7 @@ struct BookmarkKeeper: Sendable {
             }
             if try await save(ConsumerPosition(bookmark: bookmark, token: stored.token), replacing: expected) { return }
         }
-        throw Self.unsaved
+        throw Self.unsaved(bookmark)
     }
 
     /// Returns `false` if the store has another bookmark or a greater token, or has lost the new bookmark's entry.
@@ -69,10 +69,13 @@ struct BookmarkKeeper: Sendable {
         }
     }
 
-    private static let unsaved: ReservationError = ReservationError(
-        .busy,
-        "The store did not accept the consumer's bookmark. If that lasts, a policy hides its row, or it was restored apart "
-            + "from the ledger: correct its row in reservation_feed_consumer, or give the consumer a new name.")
+    private static func unsaved(_ bookmark: String) -> ReservationError {
+        ReservationError(
+            .busy,
+            "The store did not accept the consumer's bookmark \(bookmark). If that lasts, check that no policy hides its row "
+                + "in reservation_feed_consumer. If the feed lacks this bookmark, go back to an earlier one with `moveConsumer`."
+        )
+    }
 
     func read() async throws(ReservationError) -> ConsumerPosition? {
         try await caller.query("consume", isTraced: false) { () async throws(StoreError) in

@@ -16,6 +16,7 @@ struct ConsumerMonitor {
         var scanned: String
         var waitingSince: ContinuousClock.Instant?
         var nextWarning: ContinuousClock.Instant?
+        var diagnosis: StallDiagnosis = StallDiagnosis()
     }
 
     private static let interval: Duration = .seconds(3)
@@ -58,17 +59,23 @@ struct ConsumerMonitor {
             watch = Watch(bookmark: position.bookmark, scanned: page.bookmark)
             return reporter.record(lag: 0, stall: 0)
         }
+        let isKnown: Bool = watch.waitingSince != nil
         let since: ContinuousClock.Instant = watch.waitingSince ?? clock.now
         watch.waitingSince = since
         reporter.record(
-            lag: max(Double(clock.wallTime) / 1_000 - event.at.timeIntervalSince1970, 0),
+            lag: max(keeper.feed.service.caller.storeTime.timeIntervalSince(event.at), 0),
             stall: (clock.now - since) / .seconds(1))
         watch.scanned = Bookmark(cursor: event.cursor - 1).text
+        // An event that is seen for the first time is no reason to ask Redis.
+        guard isKnown else { return }
+        let lock: LockStatus? = try? await locks.status(of: keeper.name)
+        watch.diagnosis.record(StallDiagnosis.Look(lock, storedToken: position.token), at: clock.now)
         // The event's own time would also count a backlog that moves, or an open transaction before it.
-        let due: ContinuousClock.Instant = watch.nextWarning ?? since + Self.stallTime
-        watch.nextWarning = due
-        guard clock.now >= due else { return }
+        guard clock.now >= watch.nextWarning ?? since + Self.stallTime else { return }
         watch.nextWarning = clock.now + Self.warningInterval
-        reporter.stalled(at: position, before: event, lock: try? await locks.status(of: keeper.name))
+        var cause: StallDiagnosis.Cause = watch.diagnosis.cause
+        // A process whose write hangs does not stand for election until that has ended.
+        if cause == .noLeader, reporter.hasResignedForStore(since: since) { cause = .unwritableBookmark }
+        reporter.stalled(at: position, before: event, cause: cause, lock: lock)
     }
 }

@@ -15,6 +15,7 @@ final class ConsumerReporter: Sendable {
     private let failures: Counter
     private let keeper: BookmarkKeeper
     private let lastStoreWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
+    private let lastSilence: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
 
     private var logger: Logger { keeper.logger }
 
@@ -54,9 +55,14 @@ final class ConsumerReporter: Sendable {
         case .reload: logger.notice("The stored position has changed, so a consumer of the feed reloads it")
         case .failingHandler: logger.notice("A consumer of the feed resigns, so that another process can try its event")
         case .silentStore:
+            lastSilence.withLock { $0 = keeper.feed.clock.now }
             failures.increment()
             logger.warning("A consumer of the feed resigns, because its store has failed to answer for 15 s")
         }
+    }
+
+    func hasResignedForStore(since start: ContinuousClock.Instant) -> Bool {
+        lastSilence.withLock { $0.map { $0 >= start } } ?? false
     }
 
     func handlerIgnoredCancellation(at event: ReservationEvent) {
@@ -70,29 +76,42 @@ final class ConsumerReporter: Sendable {
     }
 
     /// `lock` is `nil` if Redis could not be asked.
-    func stalled(at position: ConsumerPosition, before event: ReservationEvent, lock: LockStatus?) {
+    func stalled(
+        at position: ConsumerPosition, before event: ReservationEvent, cause: StallDiagnosis.Cause, lock: LockStatus?
+    ) {
         var metadata: Logger.Metadata = Self.metadata(of: event)
         metadata["bookmark"] = "\(position.bookmark)"
-        guard let lock, lock.isHeld == true else {
-            return logger.warning(
-                "A consumer of the feed is stalled, and seems to have no leader: check that Redis grants its lock",
-                metadata: metadata)
+        if let lock, lock.isHeld == true {
+            let holders: [String] = (lock.holderNames + lock.holders.compactMap(\.metadata)).filter { !$0.isEmpty }
+            metadata["holder"] =
+                "\(holders.isEmpty ? "a process without a holderName" : holders.joined(separator: ", "))"
         }
-        let holders: [String] = (lock.holderNames + lock.holders.compactMap(\.metadata)).filter { !$0.isEmpty }
-        metadata["holder"] = "\(holders.isEmpty ? "a process without a holderName" : holders.joined(separator: ", "))"
-        // Each leader of this store's consumer writes its token first.
-        guard lock.holders.contains(where: { $0.fencingToken == position.token }) else {
-            return logger.warning(
-                """
-                A consumer of the feed is stalled, because its name is a lock whose holder does not write to this store. \
-                If that is another store's consumer, give each store its own `keyPrefix` or consumer name
-                """, metadata: metadata)
-        }
-        logger.warning(
+        logger.warning(Self.message(for: cause), metadata: metadata)
+    }
+
+    private static func message(for cause: StallDiagnosis.Cause) -> Logger.Message {
+        switch cause {
+        case .unreadableLock: "A consumer of the feed is stalled, and its lock cannot be read: check Redis"
+        case .noLeader:
+            "A consumer of the feed is stalled, and seems to have no leader: read the errors of Redis and of the store in all its processes"
+        case .event:
             """
             A consumer of the feed is stalled at an event: check that the lock's holder is alive, and why its handler \
             is slow or fails. If the event can never be handled, skip it with `moveConsumer`
-            """, metadata: metadata)
+            """
+        case .unwritableBookmark:
+            """
+            A consumer of the feed is stalled. As far as this process knows, its bookmark cannot be written: read the \
+            errors of its leaders, and look for a long write to the store, such as an import
+            """
+        case .foreignHolder:
+            """
+            A consumer of the feed is stalled, because its name is a lock whose holder does not write to this store. \
+            If that is another store's consumer, give this one a new name, with `from: .bookmark(…)` and this warning's bookmark
+            """
+        case .unclear:
+            "A consumer of the feed is stalled, and its lock keeps changing: read the logs of all its processes"
+        }
     }
 
     private func warn(of error: any Error, _ metadata: Logger.Metadata) {

@@ -56,6 +56,31 @@ struct ConsumerStateMachine {
         var wasRefused: Bool = false
     }
 
+    /// The lane of the calls about the bookmark. `since` is when the first call began that has had no answer.
+    private enum Call {
+        case idle
+        case running(since: Instant)
+        case retrying(since: Instant, at: Instant)
+
+        var unansweredSince: Instant? {
+            switch self {
+            case .idle: nil
+            case .running(let since), .retrying(let since, _): since
+            }
+        }
+    }
+
+    /// The lane of the work on the events.
+    private enum Work {
+        enum Failure { case read, handler }
+
+        case idle
+        case reading
+        case handling(ReservationEvent, since: Instant)
+        case failed(Failure, pause: Duration)
+        case pausing(after: Failure)
+    }
+
     static let pageSize: Int = 500
     static let patience: Duration = .seconds(15)
     private static let saveInterval: Duration = .seconds(1)
@@ -63,16 +88,12 @@ struct ConsumerStateMachine {
 
     private(set) var end: End?
     private(set) var failures: Failures
-    /// The event that the handler has now.
-    private(set) var handling: (event: ReservationEvent, since: Instant)?
     private let token: Int64
 
     /// The bookmark in the store, or `nil` before the takeover.
     private var stored: String?
     private var save: Save?
-    private var isCalling: Bool = false
-    private var unansweredSince: Instant?
-    private var nextRetry: Instant
+    private var call: Call = .idle
     private var nextSave: Instant
     private var nextCheck: Instant
 
@@ -80,17 +101,20 @@ struct ConsumerStateMachine {
     private var unsavedEvents: Int = 0
     private var waiting: ArraySlice<ReservationEvent> = []
     private var endOfPage: String = "0"
-    private var isWorking: Bool = false
+    private var work: Work = .idle
     private var unreadSince: Instant?
-    private var pause: Duration?
     private var isTimerSet: Bool = false
 
     init(token: Int64, failures: Failures, at now: Instant) {
         self.token = token
         self.failures = failures
-        nextRetry = now
         nextSave = now
         nextCheck = now
+    }
+
+    /// The event that the handler has now.
+    var handling: (event: ReservationEvent, since: Instant)? {
+        if case .handling(let event, let since) = work { (event, since) } else { nil }
     }
 
     /// What a leader that stops has yet to save, and the bookmarks that the store may have.
@@ -100,25 +124,27 @@ struct ConsumerStateMachine {
     }
 
     mutating func actions(at now: Instant) -> [Action] {
-        if let since = [unansweredSince, unreadSince].compactMap(\.self).min(), now - since >= Self.patience {
+        if let since = [call.unansweredSince, unreadSince].compactMap(\.self).min(), now - since >= Self.patience {
             end = end ?? .silentStore
         }
         guard end == nil else { return [] }
-        var actions: [Action] = []
-        if !isCalling, now >= nextRetry, let call = nextCall(at: now) {
-            isCalling = true
-            unansweredSince = unansweredSince ?? now
-            actions.append(call)
-        }
-        if !isWorking, let work = nextWork(at: now) {
-            isWorking = true
-            actions.append(work)
-        }
-        if !isTimerSet {
-            isTimerSet = true
-            actions.append(.wake(at: [nextRetry, nextSave].filter { $0 > now }.reduce(now + Self.saveInterval, min)))
-        }
-        return actions
+        return [startCall(at: now), startWork(at: now), startTimer(at: now)].compactMap(\.self)
+    }
+
+    private mutating func startCall(at now: Instant) -> Action? {
+        if case .running = call { return nil }
+        if case .retrying(_, let time) = call, now < time { return nil }
+        guard let action = nextCall(at: now) else { return nil }
+        call = .running(since: call.unansweredSince ?? now)
+        return action
+    }
+
+    private mutating func startTimer(at now: Instant) -> Action? {
+        guard !isTimerSet else { return nil }
+        isTimerSet = true
+        var times: [Instant] = [nextSave]
+        if case .retrying(_, let time) = call { times.append(time) }
+        return .wake(at: times.filter { $0 > now }.reduce(now + Self.saveInterval, min))
     }
 
     private mutating func nextCall(at now: Instant) -> Action? {
@@ -131,15 +157,23 @@ struct ConsumerStateMachine {
         return save.wasRefused ? .check : .save(save.bookmark, replacing: stored)
     }
 
-    private mutating func nextWork(at now: Instant) -> Action? {
+    private mutating func startWork(at now: Instant) -> Action? {
         guard stored != nil else { return nil }
-        if let pause { return .pause(pause) }
-        guard !waiting.isEmpty else { return .read(after: handled) }
-        // Otherwise a crash could repeat any number of events.
-        guard save == nil, unsavedEvents < Self.pageSize else { return nil }
-        let event: ReservationEvent = waiting.removeFirst()
-        handling = (event, now)
-        return .handle(event)
+        switch work {
+        case .reading, .handling, .pausing: return nil
+        case .failed(let failure, let pause):
+            work = .pausing(after: failure)
+            return .pause(pause)
+        case .idle where waiting.isEmpty:
+            work = .reading
+            return .read(after: handled)
+        case .idle:
+            // Otherwise a crash could repeat any number of events.
+            guard save == nil, unsavedEvents < Self.pageSize else { return nil }
+            let event: ReservationEvent = waiting.removeFirst()
+            work = .handling(event, since: now)
+            return .handle(event)
+        }
     }
 
     mutating func receive(_ input: Input, at now: Instant) {
@@ -151,11 +185,11 @@ struct ConsumerStateMachine {
         case .checked(let position): checked(position, at: now)
         case .saved(isAccepted: true): confirmSave(at: now)
         case .saved(isAccepted: false):
-            isCalling = false
+            call = .retrying(since: call.unansweredSince ?? now, at: now)
             save?.wasRefused = true
         case .callFailed:
-            isCalling = false
-            nextRetry = now + Self.backOff(since: unansweredSince, at: now)
+            let since: Instant = call.unansweredSince ?? now
+            call = .retrying(since: since, at: now + Self.backOff(since: since, at: now))
         case .read(let page):
             unreadSince = nil
             waiting = page.events[...]
@@ -163,17 +197,15 @@ struct ConsumerStateMachine {
             advance(to: handled)
         case .readFailed:
             unreadSince = unreadSince ?? now
-            dropPage(pausing: Self.backOff(since: unreadSince, at: now))
+            dropPage(then: .failed(.read, pause: Self.backOff(since: unreadSince, at: now)))
         case .positionLost: end = end ?? .reload
         case .handled(let event):
             failures = Failures()
             unsavedEvents += 1
             advance(to: event.bookmark)
         case .handlerFailed(let event): handlerFailed(at: event, now)
-        case .interrupted: dropPage(pausing: nil)
-        case .paused:
-            if let since = failures.since, now - since >= Self.patience { end = end ?? .failingHandler }
-            dropPage(pausing: nil)
+        case .interrupted: dropPage(then: .idle)
+        case .paused: paused(at: now)
         case .woke: isTimerSet = false
         }
     }
@@ -195,8 +227,7 @@ struct ConsumerStateMachine {
     }
 
     private mutating func answered(at now: Instant) {
-        isCalling = false
-        unansweredSince = nil
+        call = .idle
         nextCheck = now + Self.checkInterval
     }
 
@@ -204,22 +235,27 @@ struct ConsumerStateMachine {
         if failures.bookmark != event.bookmark { failures = Failures(bookmark: event.bookmark, since: handling?.since) }
         failures.count += 1
         nextSave = now
-        dropPage(pausing: Self.pause(after: failures.count))
+        dropPage(then: .failed(.handler, pause: Self.pause(after: failures.count)))
+    }
+
+    /// After a failed read, the handler's failures may be those of an event that was skipped long ago.
+    private mutating func paused(at now: Instant) {
+        if case .pausing(after: .handler) = work, let since = failures.since, now - since >= Self.patience {
+            end = end ?? .failingHandler
+        }
+        work = .idle
     }
 
     /// A page may end with entries of the ledger that are not events.
     private mutating func advance(to bookmark: String) {
         handled = waiting.isEmpty ? endOfPage : bookmark
-        isWorking = false
-        handling = nil
+        work = .idle
     }
 
     /// An event that is repeated is read again, so that it has the current state of its reservation.
-    private mutating func dropPage(pausing duration: Duration?) {
+    private mutating func dropPage(then next: Work) {
         waiting = []
-        pause = duration
-        isWorking = false
-        handling = nil
+        work = next
     }
 
     static func pause(after failures: Int) -> Duration { min(.milliseconds(125 << min(failures, 8)), .seconds(30)) }

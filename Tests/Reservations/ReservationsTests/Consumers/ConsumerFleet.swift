@@ -16,6 +16,8 @@ final class ConsumerFleet: Sendable {
         @TaskLocal static var current: Process?
 
         let store = Mutex(Health.well)
+        /// The store's health for writes alone.
+        let writes = Mutex(Health.well)
         let handler = Mutex(Health.well)
         let handled = Mutex<[String]>([])
         let attempts = Tally()
@@ -46,11 +48,15 @@ final class ConsumerFleet: Sendable {
         faults.before = { [saves] method in
             guard let process = Process.current else { return nil }
             if method == .save { saves.add() }
+            func health() -> Health {
+                let own = process.store.withLock { $0 }
+                return own == .well && method == .save ? process.writes.withLock { $0 } : own
+            }
             // Like a connection that has gone silent, it ignores cancellation.
-            while process.store.withLock({ $0 == .hanging }) {
+            while health() == .hanging {
                 await Task(executorPreference: bed.executor) { try? await Self.work(for: 5, on: bed) }.value
             }
-            return process.store.withLock { $0 == .failing ? StoreError(.unavailable, "On purpose.") : nil }
+            return health() == .failing ? StoreError(.unavailable, "On purpose.") : nil
         }
         store.set(faults)
     }
@@ -79,10 +85,13 @@ final class ConsumerFleet: Sendable {
     var handled: [String] { running.withLock { $0 }.flatMap { $0.process.handled.withLock { $0 } } }
 
     /// The first process that starts becomes the leader.
-    func start(_ work: @escaping @Sendable (_ holder: String) async throws -> Void = { _ in }) async throws -> Process {
+    func start(
+        _ name: String = "mail", from start: EventFeed.Consumer.Start = .beginning,
+        work: @escaping @Sendable (_ holder: String) async throws -> Void = { _ in }
+    ) async throws -> Process {
         let process = Process()
         let service = try ReservationService(store: store, logger: Logger(label: "") { _ in process.log })
-        let consumer = try service.feed.consumer("mail", locks: bed.makeClient(), from: .beginning) { [bed] event in
+        let consumer = try service.feed.consumer(name, locks: bed.makeClient(), from: start) { [bed] event in
             process.attempts.add()
             while process.handler.withLock({ $0 == .hanging }) { try await Self.work(for: 5, on: bed) }
             if process.handler.withLock({ $0 == .failing }) { throw StoreError(.failed, "The mail server is down.") }
@@ -105,6 +114,7 @@ final class ConsumerFleet: Sendable {
         for node in bed.nodes { node.heal() }
         for (process, _) in running.withLock({ $0 }) {
             process.store.withLock { $0 = .well }
+            process.writes.withLock { $0 = .well }
             process.handler.withLock { $0 = .well }
         }
     }

@@ -83,7 +83,7 @@ struct ConsumerStallTests {
             let work: @Sendable (String) async throws -> Void = {
                 if $0 == "cid" { try await ConsumerFleet.work(for: 9_999, on: bed) }
             }
-            let all = try await [fleet.start(work), fleet.start(work)]
+            let all = try await [fleet.start(work: work), fleet.start(work: work)]
             await bed.advance(by: .seconds(29))
             #expect(all.allSatisfy { $0.warnings.isEmpty && $0.lag ?? 0 > 25 })
             await bed.advance(by: .seconds(8))

@@ -44,6 +44,8 @@ struct ConsumerMonitor {
             } catch {
                 // A restore may have lost what was scanned.
                 if case .invalidRequest = error.code { watch = nil }
+                // The looks from before an outage say nothing about the time after it.
+                watch?.diagnosis = StallDiagnosis()
                 reporter.storeFailed(error)
             }
         } while (try? await clock.sleep(for: Self.interval)) != nil
@@ -69,13 +71,12 @@ struct ConsumerMonitor {
         // An event that is seen for the first time is no reason to ask Redis.
         guard isKnown else { return }
         let lock: LockStatus? = try? await locks.status(of: keeper.name)
-        watch.diagnosis.record(StallDiagnosis.Look(lock, storedToken: position.token), at: clock.now)
+        watch.diagnosis.record(lock, storedToken: position.token, at: clock.now)
         // The event's own time would also count a backlog that moves, or an open transaction before it.
         guard clock.now >= watch.nextWarning ?? since + Self.stallTime else { return }
+        guard var cause = watch.diagnosis.cause else { return }
         watch.nextWarning = clock.now + Self.warningInterval
-        var cause: StallDiagnosis.Cause = watch.diagnosis.cause
-        // A process whose write hangs does not stand for election until that has ended.
-        if cause == .noLeader, reporter.hasResignedForStore(since: since) { cause = .unwritableBookmark }
+        if cause == .noLeader, reporter.isWaitingForStore { cause = .unwritableBookmark }
         reporter.stalled(at: position, before: event, cause: cause, lock: lock)
     }
 }

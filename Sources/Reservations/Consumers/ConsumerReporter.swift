@@ -15,7 +15,7 @@ final class ConsumerReporter: Sendable {
     private let failures: Counter
     private let keeper: BookmarkKeeper
     private let lastStoreWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
-    private let lastSilence: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
+    private let hasSilentStore: OutlinedMutex<Bool> = OutlinedMutex(false)
 
     private var logger: Logger { keeper.logger }
 
@@ -55,15 +55,16 @@ final class ConsumerReporter: Sendable {
         case .reload: logger.notice("The stored position has changed, so a consumer of the feed reloads it")
         case .failingHandler: logger.notice("A consumer of the feed resigns, so that another process can try its event")
         case .silentStore:
-            lastSilence.withLock { $0 = keeper.feed.clock.now }
+            hasSilentStore.withLock { $0 = true }
             failures.increment()
             logger.warning("A consumer of the feed resigns, because its store has failed to answer for 15 s")
         }
     }
 
-    func hasResignedForStore(since start: ContinuousClock.Instant) -> Bool {
-        lastSilence.withLock { $0.map { $0 >= start } } ?? false
-    }
+    /// Whether this process has resigned, and cannot stand for election because a call to the store still hangs.
+    var isWaitingForStore: Bool { hasSilentStore.withLock { $0 } }
+
+    func termEnded() { hasSilentStore.withLock { $0 = false } }
 
     func handlerIgnoredCancellation(at event: ReservationEvent) {
         logger.warning(
@@ -101,8 +102,8 @@ final class ConsumerReporter: Sendable {
             """
         case .unwritableBookmark:
             """
-            A consumer of the feed is stalled. As far as this process knows, its bookmark cannot be written: read the \
-            errors of its leaders, and look for a long write to the store, such as an import
+            A consumer of the feed is stalled. As far as this process knows, its bookmark cannot be written: look for \
+            a long write to the store, such as an import, and read the logs of the other processes
             """
         case .foreignHolder:
             """

@@ -19,6 +19,7 @@ struct ConsumerTerm: Sendable {
     private var leads: Bool { !ConsumerReporter.isStopping && lease.isValid }
 
     func run(failures: inout ConsumerStateMachine.Failures) async throws {
+        defer { reporter.termEnded() }
         while leads {
             let machine: ConsumerStateMachine = try await runToEnd(
                 ConsumerStateMachine(token: lease.fencingToken, failures: failures, at: clock.now))

@@ -296,7 +296,7 @@ public struct ReservationError: Error, Sendable {
     ///
     /// Apply the payment to this hold **only if it covers this hold's price**, because the buyer has changed the cart.
     /// Otherwise ask again after ``retryAfter``.
-    public var heldSuccessor: ReservationID?
+    public internal(set) var heldSuccessor: ReservationID?
     /// Whether the request stayed in its waiting line although this call ended, for example because another task waits
     /// for it.
     var keepsPlace = false

@@ -56,6 +56,34 @@ struct ConsumerAdviceTests {
         }
     }
 
+    @Test("A holder that does not renew its lock is not taken for another store's consumer")
+    func killedLeader() async throws {
+        try await ConsumerFleet.with { fleet, bed in
+            bed.hold("mail", for: .seconds(60))
+            try await fleet.hold("ann")
+            let only = try await fleet.start()
+            await bed.advance(by: .seconds(70))
+            #expect(only.warnings(with: Self.otherStore).isEmpty && fleet.handled == ["ann"])
+        }
+    }
+
+    @Test("After an outage of the store, no warning rests on the looks from before it")
+    func looksBeforeOutage() async throws {
+        try await ConsumerFleet.with { fleet, bed in
+            let only = try await fleet.start()
+            only.handler.withLock { $0 = .hanging }
+            try await fleet.hold("ann")
+            await bed.advance(by: .seconds(20))
+            only.store.withLock { $0 = .failing }
+            await bed.advance(by: .seconds(120))
+            only.store.withLock { $0 = .well }
+            await bed.advance(by: .seconds(5))
+            #expect(only.warnings(with: "is stalled").isEmpty)
+            await bed.advance(by: .seconds(20))
+            #expect(only.warnings(with: "is stalled at an event").count == 1, "\(only.warnings(with: "stalled"))")
+        }
+    }
+
     @Test("If Redis cannot be asked, the warning says that")
     func silentRedis() async throws {
         try await ConsumerFleet.with { fleet, bed in
@@ -107,8 +135,8 @@ struct ConsumerAdviceTests {
     }
 
     /// The code of docs/reference/orders.md.
-    private func replayLastHour(of service: ReservationService) async throws {
-        func replay(from isFirst: (ReservationEvent) -> Bool) async throws {
+    private func replayLastHour(of service: ReservationService) async throws -> Bool {
+        func replay(from isFirst: (ReservationEvent) -> Bool) async throws -> Bool {
             var bookmark = "0"
             while case let events = try await service.feed.page(after: bookmark, limit: 1_000).events,
                 let last = events.last
@@ -120,12 +148,14 @@ struct ConsumerAdviceTests {
                 // If the consumer has not come this far, a move would skip events.
                 guard let status = try await service.feed.status(ofConsumer: "receipts"),
                     events[first].cursor < status.oldestWaitingEvent?.cursor ?? .max
-                else { return }
+                else { return false }
                 let before = events[..<first].last?.bookmark ?? bookmark
-                return try await service.feed.moveConsumer("receipts", from: status.bookmark, to: before)
+                try await service.feed.moveConsumer("receipts", from: status.bookmark, to: before)
+                return true
             }
+            return false
         }
-        try await replay { $0.at >= Date.now - 3600 }
+        return try await replay { $0.at >= Date.now - 3600 }
     }
 
     @Test("The manual's replay goes back to a time, and never skips a waiting event", arguments: [true, false])
@@ -139,7 +169,7 @@ struct ConsumerAdviceTests {
         _ = try await service.reserve([Line(.counted("a"))], for: "bob")
         let position = ConsumerPosition(bookmark: isCaughtUp ? try await service.feed.page().bookmark : "0", token: 0)
         _ = try await store.save(position, ofConsumer: "receipts", replacing: nil, requiring: nil)
-        try await replayLastHour(of: service)
+        #expect(try await replayLastHour(of: service) == isCaughtUp)
         let status = try await service.feed.status(ofConsumer: "receipts")
         #expect(status?.oldestWaitingEvent?.actor == (isCaughtUp ? "bob" : "ann"))
     }

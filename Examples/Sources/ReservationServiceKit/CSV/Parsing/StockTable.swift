@@ -60,7 +60,9 @@ struct StockTable {
         let flawed: [StockColumn] = StockColumn.allCases.filter { header.has($0) && CSVReader.isTooLong(self[row, $0]) }
         for column in flawed { refusal.add(row: number, column, "the cell is longer than 64 KiB: shorten it") }
         guard flawed.isEmpty else { return }
-        let short: [String] = cells.map { CSVReader.isTooLong($0) ? String($0.unicodeScalars.prefix(100)) : $0 }
+        let short: [String] = cells.map {
+            CSVReader.isTooLong($0) ? CellText.tidy(String($0.unicodeScalars.prefix(100))) : $0
+        }
         rows.append(Row(number: number, cells: short))
     }
 
@@ -124,8 +126,8 @@ struct StockTable {
         }
         if let cutScore, cutScore > bestRank.score || best == nil {
             throw ImportRefusal(
-                "no header ends within the first 64 KiB of the file: shorten the titles, close any open quote, and "
-                    + "remove the text above the header")
+                "no header ends within the first 64 KiB of the file: check it for a quote that is not closed, or "
+                    + "shorten it by removing columns, long titles or text above it")
         }
         if let best, bestRank.score > 0 || !mapping.isEmpty { return best }
         let known: String = StockColumn.allCases.map(\.rawValue).joined(separator: ", ")

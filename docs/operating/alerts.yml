@@ -31,7 +31,9 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.job }} cannot take locks ({{ $labels.code }})."
-          description: Read the error in the log, and run `redislock status` with the application's settings.
+          description: >-
+            To see the cause, run `redislock run --key NAME -- true` with the application's settings and an unused name,
+            and read its error. `redislock status` only reads, so it does not show a server that refuses writes.
 
       - alert: RedisLocksNodeFailing
         expr: |
@@ -43,8 +45,9 @@ groups:
         annotations:
           summary: "The node {{ or $labels.exported_node $labels.node }} fails for {{ $labels.instance }}."
           description: >-
-            A quorum hides this failure, but the next one may cost the majority. Run `redislock status` to see the
-            cause, and repair the node before you restart another one.
+            A quorum hides this failure, but the next one may cost the majority. `redislock status` shows a node that
+            is down or does not vote. If that looks normal, run `redis-cli SET probe 1 EX 1` on the node, and read its
+            error. Repair the node before you restart another one.
 
       - alert: RedisLocksRenewalsLate
         expr: rate(redis_locks_renewal_lag_seconds_sum[5m]) / rate(redis_locks_renewal_lag_seconds_count[5m]) > 1
@@ -53,7 +56,9 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} renews its leases more than a second late."
-          description: The process is overloaded or throttled, and may lose leases. Give it more CPU time, or a longer ttl.
+          description: >-
+            The process may lose leases. Check whether it is overloaded, throttled or paused, and give it more CPU time. A
+            longer ttl protects its leases meanwhile, but need not end this alert.
 
       - alert: RedisLocksJobFailing
         expr: |

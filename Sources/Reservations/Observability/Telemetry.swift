@@ -42,7 +42,7 @@ final class Telemetry: Sendable {
         if result.staleFences > 0 {
             metrics.staleFences.increment(by: result.staleFences)
             logger.warning(
-                "A row refused a stale fencing token: the lock was held by two, and the work of the older was dropped",
+                "A row refused a stale fencing token, and was not changed: check for a lost lease, or a Redis that has lost its data",
                 metadata: ["strategy": "\(strategy.name)", "refused": "\(result.staleFences)"])
         }
         if result.fellBack {

@@ -66,7 +66,7 @@ final class QueueObserver: Sendable {
     func staleToken(_ partition: Int, token: Int64, seen: Int64) {
         staleTokens.increment()
         logger.error(
-            "The store has seen a greater fencing token than the lock gave: Redis has forgotten its tokens",
+            "The store has seen a greater fencing token than the lock gave: check for a lost lease, or a Redis that has lost its data",
             metadata: ["partition": "\(partition)", "token": "\(token)", "seen": "\(seen)"])
     }
 

@@ -201,6 +201,7 @@ let longerSuites: [Target] = [
             grdb,
         ],
         exclude: ["Fixtures"]),
+    tests("AlertTests", in: "Reservations", storeSupport + [lifecycle, logging, metrics]),
     tests("TortureTests", in: "Reservations", ["TestSupport"]),
 ]
 

@@ -1,4 +1,5 @@
-# Tests of the alert rules, for promtool. Each compares all alerts that have fired in the last hour.
+# Cases of the alert rules that the drills in Tests/Reservations/AlertTests do not cover, or whose timing they stretch.
+# Each compares all alerts that have fired in the last hour.
 rule_files: [../../docs/operating/alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -112,64 +113,6 @@ tests:
         eval_time: 1h
         exp_samples: [{ labels: '{alertname="RedisLocksLeaseLost"}', value: 1 }]
 
-  - name: A later lost lease is reported, too
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_lost_total{reason="taken"}'
-        values: 1x89 2x30
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 2h
-        exp_samples: [{ labels: '{alertname="RedisLocksLeaseLost"}', value: 1 }]
-
-  - name: An outage of Redis is reported
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_failed_total{code="quorumUnreachable"}'
-        values: _x30 1+2x29
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="RedisLocksUnavailable"}', value: 1 }]
-
-  - name: A failing minority is reported
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_node_outcomes_total{node="a", outcome="won"}'
-        values: 0+100x60
-      - series: 'redis_locks_node_outcomes_total{node="b", outcome="won"}'
-        values: 0+100x30 3000x29
-      - series: 'redis_locks_node_outcomes_total{node="b", outcome="unreachable"}'
-        values: _x31 100+100x29
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="RedisLocksNodeFailing"}', value: 1 }]
-
-  - name: Late renewals are reported
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_renewal_lag_seconds_sum'
-        values: 0+36x60
-      - series: 'redis_locks_renewal_lag_seconds_count'
-        values: 0+18x60
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="RedisLocksRenewalsLate"}', value: 1 }]
-
-  - name: A job stays reported until it succeeds
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_job_failing{service="report"}'
-        values: 1x60
-      - series: 'redis_locks_missed_runs_total{service="report"}'
-        values: 0x60
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="RedisLocksJobFailing"}', value: 1 }]
-
   - name: A gap is reported even if the job has recovered before the first scrape
     interval: 1m
     input_series:
@@ -177,18 +120,6 @@ tests:
         values: _x30 0x29
       - series: 'redis_locks_missed_runs_total{service="report"}'
         values: _x30 3x29
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="RedisLocksJobFailing"}', value: 1 }]
-
-  - name: A loss that a process has only read from the account is reported
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_job_failing{service="report"}'
-        values: 0x60
-      - series: 'redis_locks_job_failed_recently{service="report"}'
-        values: 0x29 1x4 0x25
     promql_expr_test:
       - expr: *fired
         eval_time: 1h
@@ -204,16 +135,6 @@ tests:
         eval_time: 1h
         exp_samples: [{ labels: '{alertname="RedisLocksJobFailing"}', value: 1 }]
 
-  - name: A leader that keeps failing is reported
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_service_failures_total{service="indexer"}'
-        values: 0x29 1+2x30
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="RedisLocksServiceFailing"}', value: 1 }]
-
   - name: A stale fence is reported when it creates its counter
     interval: 1m
     input_series:
@@ -224,26 +145,6 @@ tests:
         eval_time: 1h
         exp_samples: [{ labels: '{alertname="ReservationsStaleFence"}', value: 1 }]
 
-  - name: A stale fence is reported when its counter was zero
-    interval: 1m
-    input_series:
-      - series: 'reservations_stale_fences_total'
-        values: 0x29 1x30
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsStaleFence"}', value: 1 }]
-
-  - name: The first unknown outcome is reported
-    interval: 1m
-    input_series:
-      - series: 'reservations_outcomes_total{operation="confirm", outcome="outcome-unknown"}'
-        values: _x30 1x29
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsCallsFailing"}', value: 1 }]
-
   - name: A later failure is reported, too
     interval: 1m
     input_series:
@@ -253,50 +154,6 @@ tests:
       - expr: *fired
         eval_time: 2h
         exp_samples: [{ labels: '{alertname="ReservationsCallsFailing"}', value: 1 }]
-
-  - name: A store that refuses the login is reported
-    interval: 1m
-    input_series:
-      - series: 'reservations_outcomes_total{operation="reserve", outcome="misconfigured"}'
-        values: _x30 1+5x29
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsUnavailable"}', value: 1 }]
-
-  - name: A consumer that stands still is reported
-    interval: 1m
-    input_series:
-      - series: 'reservations_consumer_lag_seconds{consumer="mail"}'
-        values: 0x49 60+60x10
-      - series: 'reservations_consumer_stall_seconds{consumer="mail"}'
-        values: 0x49 60+60x10
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsConsumerStalled"}', value: 1 }]
-
-  - name: A consumer that is always too slow is reported
-    interval: 1m
-    input_series:
-      - series: 'reservations_consumer_lag_seconds{consumer="mail"}'
-        values: 3000+20x60
-      - series: 'reservations_consumer_stall_seconds{consumer="mail"}'
-        values: 0x60
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsConsumerBehind"}', value: 1 }]
-
-  - name: A consumer that cannot reach its store is reported
-    interval: 1m
-    input_series:
-      - series: 'reservations_consumer_failures_total{consumer="mail"}'
-        values: 0x29 20+20x30
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsConsumerFailing"}', value: 1 }]
 
   - name: A waiting line that decides nothing is reported
     interval: 1m
@@ -321,30 +178,6 @@ tests:
       - expr: *fired
         eval_time: 1h
         exp_samples: [{ labels: '{alertname="ReservationsWaitingLineStalled"}', value: 1 }]
-
-  - name: A shop whose sales all end as busy is reported
-    interval: 1m
-    input_series:
-      - series: 'reservations_outcomes_total{operation="reserve", outcome="held"}'
-        values: 0+100x29 2900x30
-      - series: 'reservations_outcomes_total{operation="reserve", outcome="busy"}'
-        values: _x30 20+20x29
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsUnavailable"}', value: 1 }]
-
-  - name: Payments that all end as busy are reported, although the holds succeed
-    interval: 1m
-    input_series:
-      - series: 'reservations_outcomes_total{operation="reserve", outcome="held"}'
-        values: 0+100x60
-      - series: 'reservations_outcomes_total{operation="confirm", outcome="busy"}'
-        values: _x30 2+2x29
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="ReservationsUnavailable"}', value: 1 }]
 
   - name: A repeated payment for a changed cart raises no alert, nor do a few busy payments while nobody reserves
     interval: 1m
@@ -373,22 +206,6 @@ tests:
       - expr: *fired
         eval_time: 1h
         exp_samples: []
-
-  - name: An outage is reported although the processes keep being replaced
-    interval: 1m
-    input_series:
-      - series: 'redis_locks_failed_total{instance="0", code="quorumUnreachable"}'
-        values: _x30 1+9x4 stale
-      - series: 'redis_locks_failed_total{instance="1", code="quorumUnreachable"}'
-        values: _x34 1+9x4 stale
-      - series: 'redis_locks_failed_total{instance="2", code="quorumUnreachable"}'
-        values: _x38 1+9x4 stale
-      - series: 'redis_locks_failed_total{instance="3", code="quorumUnreachable"}'
-        values: _x42 1+9x4 stale
-    promql_expr_test:
-      - expr: *fired
-        eval_time: 1h
-        exp_samples: [{ labels: '{alertname="RedisLocksUnavailable"}', value: 1 }]
 
   - name: A waiting line is reported although that of another namespace moves
     interval: 1m

@@ -13,6 +13,7 @@ part_programs() {
     $phase locks root 'all time zones' run_tests . --filter "$all_zones"
     $phase locks root 'cron lines beside cronsim' limited 600 scripts/test.d/cronsim.sh
     $phase docs - 'the alert rules' limited 600 scripts/test.d/alerts.sh
+    $phase locks,reservations root 'the drills of the alerts' run_tests . --filter "$alert_drills"
     $phase service examples openapi.json limited 600 scripts/test.d/openapi.sh
     $timed_phase service examples 'the migration under Alembic' limited 600 scripts/test.d/alembic.sh
     $timed_phase service examples 'the pages in a browser' limited 1200 scripts/test.d/browser.sh

@@ -17,8 +17,9 @@ rolling_restarts="^RedislockTests\..*$torture"
 # These tests check the torture itself, with stores that are broken on purpose.
 broken_stores="^$torture.*/(withoutFence|lineWithoutFence|lineDecidesTwice|failing)\("
 all_zones='\.ZoneFileTests/allZones\('
+alert_drills='^AlertTests\.'
 # shellcheck disable=SC2034 # for check_tiers
-only_in_full="$pooler|$rolling_restarts|$broken_stores|$all_zones"
+only_in_full="$pooler|$rolling_restarts|$broken_stores|$all_zones|$alert_drills"
 
 unit_phases() {
     $phase locks root_unit 'locks without servers' patient_tests . --filter "$locks_tests"
@@ -63,7 +64,7 @@ later_phases() {
 
 ci_phases() {
     local script skipped
-    skipped="$first_tier_tests|$torture|$pooler|$all_zones"
+    skipped="$first_tier_tests|$torture|$pooler|$all_zones|$alert_drills"
     $phase all - scripts/check scripts/check
     $phase all - scripts/lint scripts/lint
     for script in scripts/tests/*.sh; do $phase cli - "$script" limited 600 "$script"; done

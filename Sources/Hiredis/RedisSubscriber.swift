@@ -97,9 +97,6 @@ package final class RedisSubscriber {
 
     package var health: RedisHealth { connector.health }
 
-    /// How many times a connection was made ready.
-    package var generation: UInt64 { connector.generation }
-
     // MARK: Subscriptions
 
     /// Subscribes to a channel; `handler` is called on the Reactor, never before this has returned.
@@ -155,12 +152,6 @@ package final class RedisSubscriber {
             command.append(bytes: channel.name)
             _ = connector.send(command)
         }
-    }
-
-    /// Gives the connection up, if there is one; the subscriptions are made again on the next.
-    package func replaceConnection(because reason: RedisError) {
-        reactor.checkIsolated()
-        connector.replace(because: reason)
     }
 
     /// See ``RedisConnection/reconnect(because:)``.

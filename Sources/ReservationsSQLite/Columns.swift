@@ -1,10 +1,11 @@
+import GRDB
+import Reservations
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
     import Foundation
 #endif
-import GRDB
-import Reservations
 
 extension Date {
     init(milliseconds: Int64) {
@@ -45,7 +46,10 @@ extension Row {
     /// One of the words of an enumeration. The schema allows no others.
     func decode<Word: RawRepresentable<String>>(_ type: Word.Type, _ index: Int) throws -> Word {
         guard let word = Word(rawValue: try decode(atIndex: index)) else {
-            throw StoreError(.misconfigured, "The database was written by a newer version of this library: update it.")
+            throw StoreError(
+                .misconfigured,
+                "The database has a value that this version of the library does not know. If a newer one wrote it, update this one."
+            )
         }
         return word
     }

@@ -1,7 +1,7 @@
 import InMemoryLogging
 import Logging
 import Reservations
-import ReservationsPostgreSQL
+@_spi(ReservationService) import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
@@ -84,16 +84,25 @@ struct UpgradeTests {
             let told = try await migrate(schema, at: PostgreSQLTestCluster.shared.value.url(user: role))
             #expect((isDraft ? told.error : told.warning)?.contains("as their owner") == true)
             #expect(isDraft || told.error == nil)
+            let asked = try await migrate(
+                schema, at: PostgreSQLTestCluster.shared.value.url(user: role), isExplicit: true)
+            #expect(asked.error?.contains("was not upgraded") == true)
+            try await store.migrate()
+            #expect(
+                try await migrate(schema, at: PostgreSQLTestCluster.shared.value.url(user: role), isExplicit: true)
+                    .error == nil)
         }
     }
 
-    private func migrate(_ schema: String, at url: String) async throws -> (error: String?, warning: String?) {
+    private func migrate(_ schema: String, at url: String, isExplicit: Bool = false) async throws -> (
+        error: String?, warning: String?
+    ) {
         let log = InMemoryLogHandler()
         var configuration = PostgreSQLReservationStore.Configuration()
         (configuration.schema, configuration.logger) = (schema, Logger(label: "test") { _ in log })
         let store = try PostgreSQLReservationStore(url: url, configuration: configuration)
         var refusal: String?
-        do throws(StoreError) { try await store.migrate() } catch { refusal = error.message }
+        do throws(StoreError) { try await store.migrate(isExplicit: isExplicit) } catch { refusal = error.message }
         await store.close()
         return (refusal, log.entries.first?.message.description)
     }

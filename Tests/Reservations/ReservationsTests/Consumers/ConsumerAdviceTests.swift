@@ -84,6 +84,17 @@ struct ConsumerAdviceTests {
         }
     }
 
+    @Test("If Redis shows the lock as free but grants it to nobody, the warning says that there is no leader")
+    func noLeader() async throws {
+        try await ConsumerFleet.with { fleet, bed in
+            bed.nodes[0].inject(.refuse("OOM command not allowed"), into: [.acquire])
+            try await fleet.hold("ann")
+            let only = try await fleet.start()
+            await bed.advance(by: .seconds(37))
+            #expect(only.warnings(with: "no leader").count == 1)
+        }
+    }
+
     @Test("If Redis cannot be asked, the warning says that")
     func silentRedis() async throws {
         try await ConsumerFleet.with { fleet, bed in

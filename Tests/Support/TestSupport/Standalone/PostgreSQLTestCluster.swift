@@ -261,7 +261,7 @@ extension PostgreSQLTestCluster {
                 throw TestSupportError("postgres ended with status \(status):\n\(log)")
             }
             if log.contains("could not bind") { _ = try? supervisor.signal("QUIT") }
-            if log.contains("database system is ready to accept connections") { return .ready }
+            if log.contains("database system is ready to accept") { return .ready }
         }
         throw TestSupportError("postgres does not start:\n\((try? POSIX.readFile("\(supervisor.folder)/log")) ?? "")")
     }

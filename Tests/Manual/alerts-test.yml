@@ -125,6 +125,18 @@ tests:
         eval_time: 1h
         exp_samples: [{ labels: '{alertname="RedisLocksJobFailing"}', value: 1 }]
 
+  - name: A loss that a process has only read from the account is reported
+    interval: 1m
+    input_series:
+      - series: 'redis_locks_job_failing{service="report"}'
+        values: 0x60
+      - series: 'redis_locks_job_failed_recently{service="report"}'
+        values: 0x29 1x4 0x25
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 1h
+        exp_samples: [{ labels: '{alertname="RedisLocksJobFailing"}', value: 1 }]
+
   - name: A run that is lost between two scrapes is reported
     interval: 1m
     input_series:

@@ -11,7 +11,7 @@ build_thread_sanitizer() (
     if has_part sanitizers; then
         # Skip targets that run one task and so cannot race, and those that only start processes or test the fixtures.
         REDIS_LOCKS_TESTS=$(basename -a Tests/*/*Tests |
-            grep -vxE '(RedisLocks|History|Simulation|StoredData|Torture|TestSupport)Tests' | paste -sd , -)
+            grep -vxE '(Alert|RedisLocks|History|Simulation|StoredData|Torture|TestSupport)Tests' | paste -sd , -)
         # The longer suites start the workers.
         flags=(--build-tests)
     fi

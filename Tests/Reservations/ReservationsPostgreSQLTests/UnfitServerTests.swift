@@ -31,7 +31,7 @@ struct UnfitServerTests {
         }
     }
 
-    @Test("The feed of a standby is refused, and names the primary")
+    @Test("A store that may read from a standby is sent to the primary for the feed")
     func standby() async throws {
         var options = PostgreSQLTestCluster.Options()
         options.isDurable = true
@@ -43,7 +43,7 @@ struct UnfitServerTests {
             try cluster.terminate()
             try "".write(toFile: "\(cluster.folder)/data/standby.signal", atomically: false, encoding: .utf8)
             try cluster.restart()
-            let standby = try PostgreSQLReservationStore(url: cluster.url)
+            let standby = try PostgreSQLReservationStore(url: cluster.url + "?target_session_attrs=any")
             let error = await #expect(throws: ReservationError.self) {
                 try await ReservationService(store: standby).feed.page()
             }

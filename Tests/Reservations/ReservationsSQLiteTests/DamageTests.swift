@@ -1,4 +1,5 @@
 import Foundation
+import GRDB
 import Reservations
 import ReservationsSQLite
 import TestSupport
@@ -24,6 +25,29 @@ struct DamageTests {
             let restored = try await SQLiteReservationStore.open(path)
             #expect(try await restored.audit(grace: .zero).isClean)
             await restored.close()
+        }
+    }
+
+    @Test("A value that this version does not know is refused, and an update is only suggested")
+    func unknownValue() async throws {
+        try await withTemporaryDirectory { folder in
+            let store = try await SQLiteReservationStore.open("\(folder)/shop.sqlite")
+            try await store.migrate()
+            let service = try ReservationService(store: store)
+            try await service.restock(.counted("shirt"), by: 1, actor: "test", key: "opening")
+            let hold = try await service.reserve(
+                [Line(.counted("shirt"))], for: "ann", key: "k")
+            try await DatabaseQueue(path: "\(folder)/shop.sqlite").writeWithoutTransaction {
+                try $0.execute(
+                    sql: """
+                        PRAGMA ignore_check_constraints = ON;
+                        DROP TRIGGER reservation_is_resolved_once;
+                        UPDATE reservation SET state = 'unheard-of'
+                        """)
+            }
+            let error = await #expect(throws: StoreError.self) { try await store.reservation(hold.id, holder: nil) }
+            await store.close()
+            #expect(error?.message.contains("If a newer one wrote it") == true, "\(error as Any)")
         }
     }
 

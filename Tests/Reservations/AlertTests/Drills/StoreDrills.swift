@@ -11,7 +11,8 @@ struct StoreDrills {
             try fleet.startTwo(isLocked: true) {
                 [fleet.buyers(of: $0)]
             }
-            await fleet.run(minutes: 2)
+            // The rule also reports a counter that is new, so let this one grow old first.
+            await fleet.run(minutes: 12)
             fleet.bed.nodes[0].forgetEverything()
             fleet.bed.nodes[0].stepClock(by: .seconds(-3_600))
             await fleet.run(minutes: 1)

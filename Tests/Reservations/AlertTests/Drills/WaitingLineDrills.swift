@@ -92,4 +92,19 @@ struct WaitingLineDrills {
             }
         }
     }
+
+    /// A line measures its lag every 5 s of real time.
+    @Test("If the store cannot tell the lag that the alert needs, the log has its error")
+    func unknownLag() async throws {
+        let server = try RedisTestServer()
+        defer { server.cleanUp() }
+        let store = InMemoryReservationStore()
+        try await withShop(store, on: server) { _ in
+            var faults = InMemoryReservationStore.Faults()
+            faults.before = { $0 == .read ? StoreError(.unavailable, "On purpose.") : nil }
+            store.set(faults)
+            try await waitUntil("the error is logged") { !log.entries(with: "lines are behind", "On purpose").isEmpty }
+            store.set(nil)
+        }
+    }
 }

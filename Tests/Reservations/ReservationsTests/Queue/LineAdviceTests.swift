@@ -12,10 +12,12 @@ struct LineAdviceTests {
         let store = InMemoryReservationStore()
         let queue = InMemoryReservationQueue()
         let log = InMemoryLogHandler()
+        let bed: LockTestBed
         let line: WaitingLine
         let service: ReservationService
 
         init(_ bed: LockTestBed) throws {
+            self.bed = bed
             var lines = WaitingLine.Configuration()
             lines.partitions = 1
             lines.intakeGrace = .seconds(1)
@@ -37,18 +39,20 @@ struct LineAdviceTests {
             store.set(faults)
         }
 
-        /// Waits for a message that has the injected error, if it has any.
-        func expectLogged(_ words: String) async throws {
+        func expectLogged(_ words: String, error: String? = "On purpose") async throws {
             try await waitUntil("the log says: \(words)") { log.entries.contains { "\($0.message)".contains(words) } }
             let entry = log.entries.first { "\($0.message)".contains(words) }
-            #expect(entry?.metadata["error"]?.description.contains("On purpose") != false)
+            if let error { #expect(entry?.metadata["error"]?.description.contains(error) == true) }
         }
     }
 
-    private func withShop(isLocked: Bool = false, _ body: @Sendable (Shop) async throws -> Void) async throws {
+    private func withShop(
+        prepare: @Sendable (LockTestBed, InMemoryReservationStore) async throws -> Void = { _, _ in },
+        body: @Sendable (Shop) async throws -> Void
+    ) async throws {
         try await LockTestBed.with { bed in
-            if isLocked { bed.hold("rsv:line:0") }
             let shop = try Shop(bed)
+            try await prepare(bed, shop.store)
             try await shop.store.stock(.counted("shirt"), 9)
             async let _ = shop.line.run()
             try await waitUntil("the line is open") { shop.line.isRunning }
@@ -88,14 +92,39 @@ struct LineAdviceTests {
         try await withShop { shop in
             _ = try await shop.reserve()
             shop.queue.lose()
-            try await shop.expectLogged("has lost its entries")
+            try await shop.expectLogged("has lost its entries", error: nil)
             #expect(try await shop.reserve(for: "bob").state == .held)
+        }
+    }
+
+    @Test("A server that refuses the line's lock is logged with its error, and the buyer is served when it grants it")
+    func refusedLock() async throws {
+        try await withShop { bed, _ in
+            bed.nodes[0].inject(.refuse("NOPERM On purpose"), into: [.acquire])
+        } body: { shop in
+            try await shop.expectLogged("The lock of a waiting line cannot be had")
+            shop.bed.nodes[0].heal()
+            #expect(try await shop.reserve().state == .held)
+        }
+    }
+
+    @Test("A store that has seen a greater token is logged, and the buyer is served")
+    func staleToken() async throws {
+        try await withShop { bed, store in
+            let token = try await bed.locks.withLock("any") { $0.fencingToken }
+            _ = try await store.preparePartitions(1)
+            _ = try await store.takePartition(0, token: token + 3_600_000_000)
+        } body: { shop in
+            try await shop.expectLogged("has seen a greater fencing token", error: nil)
+            #expect(try await shop.reserve().state == .held)
         }
     }
 
     @Test("A cancelled request that cannot be withdrawn has an unknown outcome, and can be withdrawn later")
     func stuckRequest() async throws {
-        try await withShop(isLocked: true) { shop in
+        try await withShop { bed, _ in
+            bed.hold("rsv:line:0")
+        } body: { shop in
             let waiting = Task { try await shop.reserve() }
             try await waitUntil("she waits") { !shop.queue.entries(in: 0).isEmpty }
             shop.fail(.withdraw)

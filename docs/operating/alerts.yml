@@ -32,8 +32,9 @@ groups:
         annotations:
           summary: "{{ $labels.job }} cannot take locks ({{ $labels.code }})."
           description: >-
-            To see the cause, run `redislock run --key NAME -- true` with the application's settings and an unused name,
-            and read its error. `redislock status` only reads, so it does not show a server that refuses writes.
+            To see the cause, run `redislock run -n --key NAME -- true`, with an unused name that the application may lock.
+            Give it all of the application's settings, because a wrong `--maximum-ttl` can admit a second holder.
+            `redislock status` only reads, so it does not show a server that refuses writes.
 
       - alert: RedisLocksNodeFailing
         expr: |
@@ -46,8 +47,8 @@ groups:
           summary: "The node {{ or $labels.exported_node $labels.node }} fails for {{ $labels.instance }}."
           description: >-
             A quorum hides this failure, but the next one may cost the majority. `redislock status` shows a node that
-            is down or does not vote. If that looks normal, run `redis-cli SET probe 1 EX 1` on the node, and read its
-            error. Repair the node before you restart another one.
+            is down or does not vote. If that looks normal, send the node `INFO errorstats` twice, and see which error's
+            count grows. Repair the node before you restart another one.
 
       - alert: RedisLocksRenewalsLate
         expr: rate(redis_locks_renewal_lag_seconds_sum[5m]) / rate(redis_locks_renewal_lag_seconds_count[5m]) > 1

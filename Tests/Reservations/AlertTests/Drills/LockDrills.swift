@@ -8,6 +8,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+/// Where an alert advises `redislock run` or `redislock status`, its drill makes the same call through the library.
 @Suite("Drills for the alerts on locks", .timeLimit(.minutes(10)))
 struct LockDrills {
     @Test("A lost lease is named in the log, and a longer ttl or hold prevents the next", arguments: [true, false])
@@ -57,10 +58,13 @@ struct LockDrills {
             try fleet.startTwo { [fleet.locking(in: $0)] }
             await fleet.run(minutes: 2)
             fleet.bed.nodes[0].inject(fault, into: [.acquire])
-            for (old, new) in [("a", "c"), ("b", "d"), ("c", "e")] {
-                await fleet.run(minutes: 4)
-                try await fleet.stop(old)
-                try fleet.start(new) { [fleet.locking(in: $0)] }
+            // No process lives long enough to raise the alert alone.
+            var instances = ["a", "b"]
+            for round in 1...4 {
+                await fleet.run(minutes: 3)
+                for instance in instances { try await fleet.stop(instance) }
+                instances = ["a\(round)", "b\(round)"]
+                for instance in instances { try fleet.start(instance) { [fleet.locking(in: $0)] } }
             }
             fleet.prometheus.expectFiring("RedisLocksUnavailable")
             let error = await #expect(throws: LockError.self) {
@@ -88,8 +92,14 @@ struct LockDrills {
     }
 
     /// This uses real servers, and stretches each round of calls to the time between two scrapes.
-    @Test("A write shows why a node refuses locks, although its status is normal", arguments: [0, 2])
-    func nodeRefusing(index: Int) async throws {
+    @Test(
+        "A node's counts of errors show why it refuses locks, although its status is normal",
+        arguments: [
+            (0, "CONFIG SET maxmemory 1", "OOM", "CONFIG SET maxmemory 0"),
+            (1, "CONFIG SET min-replicas-to-write 1", "NOREPLICAS", "CONFIG SET min-replicas-to-write 0"),
+            (2, "ACL SETUSER default -@scripting", "NOPERM", "ACL SETUSER default +@all"),
+        ])
+    func nodeRefusing(index: Int, fault: String, error: String, repair: String) async throws {
         try await Prometheus.drill { prometheus in
             let servers = try (0..<3).map { _ in try RedisTestServer() }
             defer { for server in servers { server.cleanUp() } }
@@ -109,16 +119,25 @@ struct LockDrills {
                     }
                 }
             }
+            func send(_ command: String) throws {
+                let words = command.split(separator: " ").map(String.init)
+                try servers[index].command(words[0], words[1], words[2], words[3])
+            }
+            func errorCount() throws -> Int {
+                let counts = try servers[index].command("INFO", "errorstats").matches(of: /errorstat_(\w+):count=(\d+)/)
+                return counts.first { $0.1 == error }.flatMap { Int($0.2) } ?? 0
+            }
             try await prometheus.scrape(forMinutes: 2, round)
-            try servers[index].command("CONFIG", "SET", "maxmemory", "1")
+            try send(fault)
             try await prometheus.scrape(forMinutes: 13, round)
             prometheus.expectFiring("RedisLocksNodeFailing")
-            #expect(try await fleet[0].1.status(of: "seat").nodes.map(\.state) == [.free, .free, .free])
-            let refusal = #expect(throws: (any Error).self) {
-                try servers[index].command("SET", "probe", "1", "EX", "1")
+            try await waitUntil("the last release has reached all nodes") {
+                try await fleet[0].1.status(of: "seat").nodes.map(\.state) == [.free, .free, .free]
             }
-            #expect(refusal.map { "\($0)".contains("OOM") } == true)
-            try servers[index].command("CONFIG", "SET", "maxmemory", "0")
+            let before = try errorCount()
+            try await round()
+            #expect(try errorCount() > before)
+            try send(repair)
             try await prometheus.scrape(forMinutes: 6, round)
             for (_, locks) in fleet { await locks.shutdown() }
         }

@@ -27,7 +27,9 @@ final class VirtualFleet: Sendable {
         func run() async throws {
             while !Task.isCancelled, !Task.isShuttingDownGracefully {
                 try? await work()
-                try? await cancellingAtGracefulShutdown { try await locks.clock.sleep(for: .seconds(pause)) }  // sleep: virtual
+                try? await cancellingAtGracefulShutdown {
+                    try await locks.clock.sleep(for: .seconds(pause))  // sleep: virtual
+                }
             }
         }
     }

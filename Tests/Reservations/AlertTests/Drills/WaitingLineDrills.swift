@@ -103,7 +103,8 @@ struct WaitingLineDrills {
             var faults = InMemoryReservationStore.Faults()
             faults.before = { $0 == .read ? StoreError(.unavailable, "On purpose.") : nil }
             store.set(faults)
-            try await waitUntil("the error is logged") { !log.entries(with: "lines are behind", "On purpose").isEmpty }
+            try await waitUntil("the error is logged") { !log.entries(with: "lines are behind").isEmpty }
+            #expect(!log.entries(with: "lines are behind", "On purpose").isEmpty)
             store.set(nil)
         }
     }

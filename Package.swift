@@ -152,6 +152,19 @@ let storeSupport: [Target.Dependency] = [
     "RedisLocks", "RedisLocksTesting", "ReservationStoreConformance", "Reservations", "SuiteSupport", "TestSupport",
 ]
 
+// A store's tests in the first tier share these helpers with its longer suite.
+package.targets += [
+    .target(
+        name: "ReservationsSupport", dependencies: storeSupport + [.product(name: "Logging", package: "swift-log")],
+        path: "Tests/Support/ReservationsSupport"),
+    .target(
+        name: "SQLiteSupport", dependencies: storeSupport + ["ReservationsSQLite", grdb],
+        path: "Tests/Support/SQLiteSupport"),
+    .target(
+        name: "PostgreSQLSupport", dependencies: storeSupport + ["ReservationsPostgreSQL"],
+        path: "Tests/Support/PostgreSQLSupport"),
+]
+
 /// The tests that `swift test` and `scripts/test` run.
 let firstTier: [Target] = [
     tests("ReactorTests", in: "Locks", ["Reactor", "TestSupport"]),
@@ -163,13 +176,18 @@ let firstTier: [Target] = [
     tests(
         "IntegrationCoreTests", in: "Locks",
         ["Hiredis", "RedisLocks", "RedisLocksTesting", "SuiteSupport", "TestSupport", logging]),
-    tests("ReservationsTests", in: "Reservations", storeSupport + [lifecycle, logging, metrics, tracing]),
-    tests("ReservationsSQLiteCoreTests", in: "Reservations", storeSupport + ["ReservationsSQLite", grdb]),
-    tests("ReservationsPostgreSQLCoreTests", in: "Reservations", storeSupport + ["ReservationsPostgreSQL"]),
+    tests(
+        "ReservationsTests", in: "Reservations",
+        storeSupport + ["ReservationsSupport", lifecycle, logging, metrics, tracing]),
+    tests(
+        "ReservationsSQLiteCoreTests", in: "Reservations", storeSupport + ["ReservationsSQLite", "SQLiteSupport", grdb]),
+    tests(
+        "ReservationsPostgreSQLCoreTests", in: "Reservations",
+        storeSupport + ["PostgreSQLSupport", "ReservationsPostgreSQL"]),
 ]
 
-/// A folder `Support` in one of these targets is a symbolic link to the helpers of a target in the first tier. Some of
-/// those helpers need `@testable`, so a target of their own would break a release build.
+/// A folder `Support` in one of these targets is a symbolic link to the helpers of a target in the first tier.
+/// Those helpers need `@testable`, so a target of their own would break a release build.
 let longerSuites: [Target] = [
     tests("TestSupportTests", in: "Support", ["TestSupport"]),
     tests("HiredisRealTimeTests", in: "Locks", ["Hiredis", "TestSupport"]),
@@ -187,13 +205,16 @@ let longerSuites: [Target] = [
         exclude: ["Quorum/README.md"],
         // A test interposes the C library's `socket`. The export makes hiredis call the test's version too.
         linkerSettings: [.unsafeFlags(["-Xlinker", "--export-dynamic-symbol=socket"], .when(platforms: [.linux]))]),
-    tests("ReservationsRealTimeTests", in: "Reservations", storeSupport + [logging]),
+    tests("ReservationsRealTimeTests", in: "Reservations", storeSupport + ["ReservationsSupport", logging]),
     tests(
         "ReservationsSQLiteTests", in: "Reservations",
-        storeSupport + ["ReservationsSQLite", grdb, logging, .product(name: "GRDBSQLite", package: "GRDB.swift")]),
+        storeSupport + [
+            "ReservationsSQLite", "SQLiteSupport", grdb, logging, .product(name: "GRDBSQLite", package: "GRDB.swift"),
+        ]),
     tests(
         "ReservationsPostgreSQLTests", in: "Reservations",
-        storeSupport + ["Reactor", "ReservationsPostgreSQL", lifecycle, logging], exclude: ["tls_front.py"]),
+        storeSupport + ["PostgreSQLSupport", "Reactor", "ReservationsPostgreSQL", lifecycle, logging],
+        exclude: ["tls_front.py"]),
     tests(
         "StoredDataTests", in: "Reservations",
         [

@@ -109,10 +109,6 @@ let package = Package(
             name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
             path: "Tests/SuiteSupport"),
         .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
-        .target(
-            name: "MetricsSupport",
-            dependencies: ["ReservationServiceKit", .product(name: "Metrics", package: "swift-metrics")],
-            path: "Tests/MetricsSupport"),
     ],
     swiftLanguageModes: [.v6]
 )
@@ -122,14 +118,14 @@ let package = Package(
 #endif
 
 let programSupport: [Target.Dependency] = [
-    "CTestDefaults", "RedislockKit", "SuiteSupport", "TestSupport",
+    "RedislockKit", "SuiteSupport", "TestSupport",
     .product(name: "RedisLocks", package: "swift-redis-locks"),
     .product(name: "Subprocess", package: "swift-subprocess"),
     .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.linux])),
 ]
 let serviceSupport: [Target.Dependency] =
     programSupport + [
-        "MetricsSupport", "ReservationServiceKit", "reservation-service",
+        "ReservationServiceKit",
         .product(name: "CoreMetrics", package: "swift-metrics"),
         .product(name: "Hummingbird", package: "hummingbird"),
         .product(name: "Logging", package: "swift-log"),
@@ -139,10 +135,19 @@ let serviceSupport: [Target.Dependency] =
         .product(name: "ReservationsSQLite", package: "swift-redis-locks"),
     ]
 
+// A program's tests in the first tier share these helpers with its longer suite.
+package.targets += [
+    .target(name: "RedislockSupport", dependencies: programSupport, path: "Tests/RedislockSupport"),
+    .target(name: "ServiceSupport", dependencies: serviceSupport, path: "Tests/ServiceSupport"),
+]
+
+let redislockTests: [Target.Dependency] = programSupport + ["CTestDefaults", "RedislockSupport", "redislock"]
+let serviceTests: [Target.Dependency] = serviceSupport + ["CTestDefaults", "ServiceSupport", "reservation-service"]
+
 /// The tests that `swift test` and `scripts/test` run.
 let firstTier: [Target] = [
-    .testTarget(name: "RedislockCoreTests", dependencies: programSupport + ["redislock"]),
-    .testTarget(name: "ReservationServiceCoreTests", dependencies: serviceSupport),
+    .testTarget(name: "RedislockCoreTests", dependencies: redislockTests),
+    .testTarget(name: "ReservationServiceCoreTests", dependencies: serviceTests),
     .testTarget(
         name: "StarterTests",
         dependencies: [
@@ -154,15 +159,12 @@ let firstTier: [Target] = [
     ),
 ]
 
-/// In each of these targets, the folder `Support` is a symbolic link to the helpers of a target in the first tier.
 let longerSuites: [Target] = [
     .testTarget(
         name: "RedislockTests",
-        dependencies: programSupport + [
-            "CSpawn", "redislock", .product(name: "Configuration", package: "swift-configuration"),
-        ]
+        dependencies: redislockTests + ["CSpawn", .product(name: "Configuration", package: "swift-configuration")]
     ),
-    .testTarget(name: "ReservationServiceTests", dependencies: serviceSupport + ["Starter"]),
+    .testTarget(name: "ReservationServiceTests", dependencies: serviceTests + ["Starter"]),
 ]
 
 let tools: [Target] = [

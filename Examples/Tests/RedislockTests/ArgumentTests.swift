@@ -1,4 +1,5 @@
 import RedislockKit
+import RedislockSupport
 import Testing
 
 @Suite("Arguments", .timeLimit(.minutes(5)))

@@ -1,4 +1,6 @@
 import RedisLocks
+import RedislockSupport
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -1,3 +1,4 @@
+import RedislockSupport
 import Subprocess
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
 import RedisLocks
+import RedislockSupport
 import TestSupport
 import Testing
 

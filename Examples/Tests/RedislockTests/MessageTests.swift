@@ -1,5 +1,7 @@
 import Foundation
 import RedislockKit
+import RedislockSupport
+import SuiteSupport
 import Testing
 
 @Suite("Settings, flags and documents that messages mention", .timeLimit(.minutes(5)))

@@ -1,4 +1,5 @@
 import RedislockKit
+import RedislockSupport
 import TestSupport
 import Testing
 

@@ -1,3 +1,4 @@
+import RedislockSupport
 import TestSupport
 import Testing
 

@@ -1,4 +1,5 @@
 import Foundation
+import RedislockSupport
 import TestSupport
 import Testing
 

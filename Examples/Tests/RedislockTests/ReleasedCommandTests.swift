@@ -1,6 +1,8 @@
 @_spi(Redislock) import RedisLocks
 import RedislockKit
+import RedislockSupport
 import Subprocess
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -1,4 +1,5 @@
 import Foundation
+import RedislockSupport
 import Subprocess
 import TestSupport
 import Testing

@@ -1,5 +1,6 @@
 import Configuration
 @_spi(Redislock) import RedisLocks
+import RedislockSupport
 import TestSupport
 import Testing
 

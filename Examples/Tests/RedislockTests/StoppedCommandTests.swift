@@ -1,3 +1,5 @@
+import RedislockSupport
+
 #if os(Linux)
     import TestSupport
     import Testing

@@ -1,4 +1,5 @@
 import RedislockKit
+import RedislockSupport
 import Subprocess
 import TestSupport
 import Testing

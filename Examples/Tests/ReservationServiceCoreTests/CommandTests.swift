@@ -2,6 +2,7 @@ import Foundation
 import NIOCore
 import RedislockKit
 import ReservationServiceKit
+import ServiceSupport
 import Subprocess
 import TestSupport
 import Testing

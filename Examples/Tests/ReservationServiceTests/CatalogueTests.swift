@@ -2,6 +2,7 @@ import Foundation
 import RedislockKit
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import TestSupport
 import Testing
 

@@ -1,4 +1,5 @@
 import ReservationServiceKit
+import ServiceSupport
 import TestSupport
 import Testing
 

@@ -2,6 +2,7 @@ import Foundation
 import Logging
 import NIOHTTP1
 import ReservationServiceKit
+import ServiceSupport
 import Subprocess
 import Synchronization
 import TestSupport

@@ -2,6 +2,7 @@ import Foundation
 import NIOHTTP1
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import Synchronization
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@ import Hummingbird
 import NIOHTTP1
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import TestSupport
 import Testing
 

@@ -1,8 +1,8 @@
 import Foundation
-import MetricsSupport
 import RedislockKit
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import Subprocess
 import TestSupport
 import Testing

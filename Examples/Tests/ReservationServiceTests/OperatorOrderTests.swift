@@ -1,6 +1,7 @@
 import Foundation
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import Testing
 
 @Suite("The operator and the buyers' reservations")

@@ -1,6 +1,7 @@
 import Foundation
 import RedislockKit
 import Reservations
+import ServiceSupport
 import Subprocess
 import TestSupport
 import Testing

@@ -1,5 +1,6 @@
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import TestSupport
 import Testing
 

@@ -4,7 +4,9 @@ import RedislockKit
 import ReservationServiceKit
 import Reservations
 import ReservationsSQLite
+import ServiceSupport
 import Subprocess
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -1,6 +1,7 @@
 import Foundation
 import RedisLocks
 import ReservationServiceKit
+import ServiceSupport
 import Subprocess
 import TestSupport
 import Testing

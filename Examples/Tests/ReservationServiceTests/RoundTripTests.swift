@@ -1,6 +1,7 @@
 import Foundation
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import TestSupport
 import Testing
 

@@ -3,6 +3,7 @@ import RedisLocks
 import RedislockKit
 import ReservationServiceKit
 import Reservations
+import ServiceSupport
 import TestSupport
 import Testing
 

@@ -1,5 +1,6 @@
 import Foundation
 import ReservationServiceKit
+import ServiceSupport
 import TestSupport
 import Testing
 

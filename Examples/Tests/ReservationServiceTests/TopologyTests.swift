@@ -1,5 +1,7 @@
 import RedisLocks
 import ReservationServiceKit
+import ServiceSupport
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -1,7 +1,9 @@
 import Foundation
+import PostgreSQLSupport
 import RedisLocks
 import Reservations
 import ReservationsPostgreSQL
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -1,3 +1,4 @@
+import PostgreSQLSupport
 @_spi(ReservationService) import Reservations
 import ReservationsPostgreSQL
 import Testing

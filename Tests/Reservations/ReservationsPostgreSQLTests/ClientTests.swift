@@ -1,3 +1,4 @@
+import PostgreSQLSupport
 import Reactor
 import Reservations
 import TestSupport

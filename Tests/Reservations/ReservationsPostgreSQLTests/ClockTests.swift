@@ -1,4 +1,5 @@
 import Foundation
+import PostgreSQLSupport
 import Reservations
 @testable import ReservationsPostgreSQL
 import Testing

@@ -1,3 +1,4 @@
+import PostgreSQLSupport
 import TestSupport
 import Testing
 

@@ -1,4 +1,5 @@
 import Foundation
+import PostgreSQLSupport
 import Reactor
 import ReservationStoreConformance
 import Reservations

@@ -1,3 +1,4 @@
+import PostgreSQLSupport
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL

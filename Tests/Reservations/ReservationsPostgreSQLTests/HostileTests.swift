@@ -1,4 +1,5 @@
 import Dispatch
+import PostgreSQLSupport
 import Reactor
 import Reservations
 import Synchronization

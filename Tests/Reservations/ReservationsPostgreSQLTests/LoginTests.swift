@@ -1,5 +1,6 @@
 import InMemoryLogging
 import Logging
+import PostgreSQLSupport
 import Reservations
 import ReservationsPostgreSQL
 import Synchronization

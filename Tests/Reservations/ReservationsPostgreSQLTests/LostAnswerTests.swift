@@ -1,3 +1,4 @@
+import PostgreSQLSupport
 import Reservations
 import ReservationsPostgreSQL
 import Synchronization

@@ -1,3 +1,4 @@
+import PostgreSQLSupport
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations

@@ -1,4 +1,5 @@
 import Foundation
+import PostgreSQLSupport
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL

@@ -1,6 +1,7 @@
 import Foundation
 import InMemoryLogging
 import Logging
+import PostgreSQLSupport
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL

@@ -1,4 +1,6 @@
+import PostgreSQLSupport
 import ReservationsPostgreSQL
+import SuiteSupport
 import Testing
 
 @Suite("The released SQL interface", .timeLimit(.minutes(5)))

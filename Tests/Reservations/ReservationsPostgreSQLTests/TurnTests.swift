@@ -1,6 +1,8 @@
+import PostgreSQLSupport
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -1,5 +1,6 @@
 import RedisLocks
 import ReservationStoreConformance
+import SuiteSupport
 import TestSupport
 import Testing
 

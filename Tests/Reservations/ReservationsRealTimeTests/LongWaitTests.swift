@@ -3,6 +3,7 @@ import InMemoryLogging
 import Logging
 import RedisLocks
 import ReservationStoreConformance
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

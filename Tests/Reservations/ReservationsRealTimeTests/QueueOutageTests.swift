@@ -1,5 +1,7 @@
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
+import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing

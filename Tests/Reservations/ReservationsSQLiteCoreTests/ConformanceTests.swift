@@ -1,5 +1,6 @@
 import ReservationStoreConformance
 import Reservations
+import SQLiteSupport
 import Testing
 
 @Suite("The SQLite store", .timeLimit(.minutes(5)))

@@ -1,4 +1,5 @@
 import ReservationStoreConformance
+import SQLiteSupport
 import Testing
 
 @Suite("A frozen process with SQLite", .timeLimit(.minutes(5)))

@@ -1,6 +1,7 @@
 import GRDB
 import ReservationStoreConformance
 import Reservations
+import SQLiteSupport
 import Testing
 
 /// Invalid SQL that bypasses the library. It runs with foreign keys off, which is SQLite's default.

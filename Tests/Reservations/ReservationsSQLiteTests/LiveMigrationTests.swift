@@ -4,6 +4,7 @@ import InMemoryLogging
 import Logging
 import Reservations
 import ReservationsSQLite
+import SQLiteSupport
 import TestSupport
 import Testing
 

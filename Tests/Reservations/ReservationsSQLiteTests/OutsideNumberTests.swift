@@ -3,6 +3,7 @@ import GRDB
 import ReservationStoreConformance
 import Reservations
 import ReservationsSQLite
+import SQLiteSupport
 import TestSupport
 import Testing
 

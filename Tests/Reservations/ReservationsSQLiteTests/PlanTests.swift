@@ -3,6 +3,7 @@ import GRDBSQLite
 import ReservationStoreConformance
 import Reservations
 import ReservationsSQLite
+import SQLiteSupport
 import Testing
 
 @Suite("Plans of the SQLite store's statements", .timeLimit(.minutes(5)))

@@ -3,6 +3,7 @@ import GRDB
 import ReservationStoreConformance
 import Reservations
 import ReservationsSQLite
+import SQLiteSupport
 import Testing
 
 /// Only triggers can constrain a process of version 0.1.0. `Tests/Compatibility/mixed-fleet 0.1.0 --shop` runs a real

@@ -5,6 +5,7 @@ import GRDBSQLite
 import ReservationStoreConformance
 import Reservations
 import ReservationsSQLite
+import SQLiteSupport
 import Synchronization
 import TestSupport
 import Testing

@@ -1,5 +1,6 @@
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Testing
 
 @Suite("Rare errors of reservations, and their advice", .timeLimit(.minutes(5)))

@@ -3,6 +3,7 @@ import Logging
 import Metrics
 import MetricsTestKit
 import RedisLocksTesting
+import ReservationsSupport
 import TestSupport
 import Testing
 

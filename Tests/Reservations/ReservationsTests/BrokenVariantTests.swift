@@ -2,6 +2,7 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Testing
 
 /// A check is worth something if what is broken does not pass it.

@@ -3,6 +3,7 @@ import MetricsTestKit
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import TestSupport
 import Testing
 

@@ -1,6 +1,7 @@
 import Foundation
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Testing
 
 @Suite("The feed as a sequence", .timeLimit(.minutes(5)))

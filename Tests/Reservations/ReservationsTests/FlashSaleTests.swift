@@ -1,6 +1,7 @@
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
 import Reservations
+import ReservationsSupport
 import Testing
 
 /// An idempotency key identifies one call among the calls of the same operation on the same object.

@@ -1,4 +1,5 @@
 import Reservations
+import ReservationsSupport
 import Testing
 
 @Suite("Names of new buckets")

@@ -1,6 +1,8 @@
 import Metrics
 import MetricsTestKit
 import RedisLocksTesting
+import ReservationsSupport
+import SuiteSupport
 import TestSupport
 import Testing
 

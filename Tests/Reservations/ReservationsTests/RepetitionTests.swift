@@ -2,6 +2,7 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Testing
 
 @Suite("Repeating a hold while its lock or queue is unavailable", .timeLimit(.minutes(5)))

@@ -2,6 +2,7 @@ import Foundation
 import Logging
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import ServiceLifecycle
 import Synchronization
 import Testing

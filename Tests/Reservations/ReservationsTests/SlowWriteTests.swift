@@ -1,6 +1,7 @@
 import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
+import ReservationsSupport
 import TestSupport
 import Testing
 

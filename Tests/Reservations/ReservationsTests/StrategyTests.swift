@@ -2,6 +2,7 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Synchronization
 import Testing
 

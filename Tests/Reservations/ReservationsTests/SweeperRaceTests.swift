@@ -1,6 +1,7 @@
 import Foundation
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

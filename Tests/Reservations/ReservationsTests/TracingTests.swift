@@ -2,6 +2,7 @@ import InMemoryTracing
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import TestSupport
 import Testing
 import Tracing

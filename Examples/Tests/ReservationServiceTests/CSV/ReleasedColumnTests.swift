@@ -1,4 +1,5 @@
 import Reservations
+import SuiteSupport
 import Testing
 
 @testable import ReservationServiceKit

@@ -1,4 +1,5 @@
 import Foundation
+import ServiceSupport
 import Subprocess
 import TestSupport
 import Testing

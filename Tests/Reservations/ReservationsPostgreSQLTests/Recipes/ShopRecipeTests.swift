@@ -3,6 +3,7 @@ import RedisLocks
 import Reservations
 import ReservationsPostgreSQL
 import ServiceLifecycle
+import SuiteSupport
 import TestSupport
 import Testing
 

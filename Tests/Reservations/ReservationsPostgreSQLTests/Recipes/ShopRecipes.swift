@@ -1,3 +1,4 @@
+import PostgreSQLSupport
 import RedisLocks
 import Reservations
 import Synchronization

@@ -5,6 +5,7 @@ import Metrics
 import MetricsTestKit
 import RedisLocksTesting
 import ReservationStoreConformance
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

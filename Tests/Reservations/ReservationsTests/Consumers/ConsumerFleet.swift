@@ -6,6 +6,7 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Synchronization
 
 /// Processes that run one consumer on one store, in virtual time.

@@ -1,4 +1,5 @@
 import ReservationStoreConformance
+import ReservationsSupport
 import Testing
 
 @testable import Reservations

@@ -1,5 +1,6 @@
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@ import Logging
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import TestSupport
 import Testing
 

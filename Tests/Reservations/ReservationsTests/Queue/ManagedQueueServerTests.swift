@@ -1,6 +1,8 @@
 import InMemoryLogging
 import Logging
 import Reservations
+import ReservationsSupport
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -2,6 +2,7 @@ import Foundation
 import RedisLocks
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

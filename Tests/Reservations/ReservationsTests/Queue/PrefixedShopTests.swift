@@ -1,5 +1,6 @@
 import RedisLocks
 import Reservations
+import SuiteSupport
 import TestSupport
 import Testing
 

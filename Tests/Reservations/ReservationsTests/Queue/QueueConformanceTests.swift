@@ -1,5 +1,6 @@
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import Testing
 
 @Suite("The in-memory store's queue", .timeLimit(.minutes(5)))

@@ -2,6 +2,8 @@ import InMemoryLogging
 import Logging
 import RedisLocks
 import Reservations
+import ReservationsSupport
+import SuiteSupport
 import TestSupport
 import Testing
 

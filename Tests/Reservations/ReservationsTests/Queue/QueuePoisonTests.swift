@@ -1,5 +1,6 @@
 import Reservations
 import ReservationStoreConformance
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

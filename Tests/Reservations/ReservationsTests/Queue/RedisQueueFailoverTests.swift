@@ -1,4 +1,5 @@
 import Reservations
+import ReservationsSupport
 import TestSupport
 import Testing
 

@@ -2,6 +2,7 @@ import InMemoryLogging
 import Logging
 import ReservationStoreConformance
 import Reservations
+import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing

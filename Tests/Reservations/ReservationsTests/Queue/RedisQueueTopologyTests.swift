@@ -1,4 +1,6 @@
 import Reservations
+import ReservationsSupport
+import SuiteSupport
 import TestSupport
 import Testing
 

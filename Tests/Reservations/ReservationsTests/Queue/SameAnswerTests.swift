@@ -1,5 +1,6 @@
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
 import TestSupport
 import Testing
 

@@ -1,7 +1,9 @@
 import Logging
 import RedisLocks
 import Reservations
+import ReservationsSupport
 import ServiceLifecycle
+import SuiteSupport
 import TestSupport
 import Testing
 

@@ -2,6 +2,8 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
+import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing

@@ -1,5 +1,6 @@
 import RedisLocks
 import ReservationStoreConformance
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

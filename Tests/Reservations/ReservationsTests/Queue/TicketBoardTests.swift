@@ -1,5 +1,6 @@
 import Foundation
 import ReservationStoreConformance
+import ReservationsSupport
 import Synchronization
 import TestSupport
 import Testing

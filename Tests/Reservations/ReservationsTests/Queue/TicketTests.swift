@@ -1,6 +1,8 @@
 import RedisLocks
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
+import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing

@@ -3,6 +3,8 @@ import MetricsTestKit
 import RedisLocks
 import ReservationStoreConformance
 import Reservations
+import ReservationsSupport
+import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing

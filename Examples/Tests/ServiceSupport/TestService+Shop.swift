@@ -5,9 +5,9 @@ import Reservations
 import Testing
 
 extension TestService {
-    static let backendToken = "backend-of-tests"
+    package static let backendToken = "backend-of-tests"
 
-    func backend(
+    package func backend(
         _ method: HTTPMethod, _ path: String, for user: String? = nil, key: String? = nil, body: String? = nil
     ) async throws -> Answer {
         try await send(
@@ -16,17 +16,17 @@ extension TestService {
     }
 
     /// A request body for `quantity` of the demonstration's posters.
-    static func posters(_ quantity: Int) -> String { #"{"lines":[{"item":"poster","quantity":\#(quantity)}]}"# }
+    package static func posters(_ quantity: Int) -> String { #"{"lines":[{"item":"poster","quantity":\#(quantity)}]}"# }
 }
 
 extension TestService.Answer {
     /// One member of each object in a list.
-    func each(_ member: String, of list: String) -> [String] {
+    package func each(_ member: String, of list: String) -> [String] {
         (json[list] as? [[String: Any]] ?? []).compactMap { $0[member] as? String }
     }
 
     /// The URL path of the reservation in this response.
-    func path(under start: String = "/v1") throws -> String {
+    package func path(under start: String = "/v1") throws -> String {
         let id = try #require(id, "\(text)")
         return "\(start)/reservations/\(id)"
     }
@@ -34,7 +34,7 @@ extension TestService.Answer {
 
 extension ReservationService {
     /// Writes what an import writes for one item.
-    func importItem(
+    package func importItem(
         _ buckets: [Bucket], capacity: Int = 1, limit: Int? = nil, _ attributes: [String: String] = [:]
     ) async throws {
         let first = try #require(buckets.first)

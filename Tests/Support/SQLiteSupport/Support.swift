@@ -9,11 +9,11 @@ import Synchronization
 import TestSupport
 
 /// A store whose file is in its own temporary folder.
-struct SQLiteHarness: StoreHarness {
-    let folder: String
-    let sqlite: SQLiteReservationStore
+package struct SQLiteHarness: StoreHarness {
+    package let folder: String
+    package let sqlite: SQLiteReservationStore
 
-    init(_ change: (inout SQLiteReservationStore.Configuration) -> Void = { _ in }) async throws {
+    package init(_ change: (inout SQLiteReservationStore.Configuration) -> Void = { _ in }) async throws {
         folder = try makeTemporaryDirectory("reservations")
         var configuration = SQLiteReservationStore.Configuration()
         // Machines that run many tests at once have slow disks.
@@ -23,10 +23,10 @@ struct SQLiteHarness: StoreHarness {
         try await sqlite.migrate()
     }
 
-    var path: String { "\(folder)/test.db" }
-    var store: any ReservationStore { sqlite }
+    package var path: String { "\(folder)/test.db" }
+    package var store: any ReservationStore { sqlite }
 
-    func age(_ id: ReservationID, by duration: Duration) async throws {
+    package func age(_ id: ReservationID, by duration: Duration) async throws {
         let milliseconds = Int64(duration / .milliseconds(1))
         try await sqlite.withDatabase { db in
             try db.execute(
@@ -37,24 +37,24 @@ struct SQLiteHarness: StoreHarness {
         }
     }
 
-    func ageRequests(by duration: Duration) async throws {
+    package func ageRequests(by duration: Duration) async throws {
         let milliseconds = Int64(duration / .milliseconds(1))
         try await sqlite.withDatabase {
             try $0.execute(sql: "UPDATE request SET created_at = created_at - ?", arguments: [milliseconds])
         }
     }
 
-    func finish() async {
+    package func finish() async {
         await sqlite.close()
         removeRecursively(folder)
     }
 }
 
 /// The built-in strategies that the conformance tests run with.
-enum TestedStrategy: String, CaseIterable, Sendable {
+package enum TestedStrategy: String, CaseIterable, Sendable {
     case atomic, optimistic, pessimistic, locked
 
-    func strategy(_ locks: RedisLocks) -> Strategy {
+    package func strategy(_ locks: RedisLocks) -> Strategy {
         switch self {
         case .atomic: .atomic
         // Many concurrent carts cause more conflicts than the default number of attempts allows for.
@@ -66,7 +66,7 @@ enum TestedStrategy: String, CaseIterable, Sendable {
 }
 
 /// Runs `body` with a temporary rig, whose lock client has a clock that does not advance.
-func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
+package func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
     let bed = try LockTestBed()
     let harness = try await SQLiteHarness()
     let rig = Rig(harness, strategy: strategy.strategy(bed.locks), locks: bed.locks) {
@@ -83,7 +83,7 @@ func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws ->
     try result.get()
 }
 
-func withStore(
+package func withStore(
     _ change: (inout SQLiteReservationStore.Configuration) -> Void = { _ in },
     _ body: (SQLiteHarness) async throws -> Void
 ) async throws {

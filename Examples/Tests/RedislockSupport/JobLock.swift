@@ -2,26 +2,26 @@ import TestSupport
 import Testing
 
 /// Runs redislock command lines against the lock "job" on a private server.
-struct JobLock: Sendable {
-    let server: RedisTestServer
+package struct JobLock: Sendable {
+    package let server: RedisTestServer
 
-    var environment: [String: String] { ["REDISLOCK_NODES": server.url, "SHELL": "/bin/sh"] }
+    package var environment: [String: String] { ["REDISLOCK_NODES": server.url, "SHELL": "/bin/sh"] }
 
-    static func with(_ body: (JobLock) async throws -> Void) async throws {
+    package static func with(_ body: (JobLock) async throws -> Void) async throws {
         try await RedisTestServer.with { try await body(JobLock(server: $0)) }
     }
 
-    func ask(_ line: String) async throws -> Tool.Finished {
+    package func ask(_ line: String) async throws -> Tool.Finished {
         try await Tool.run(.path(Tool.path), words(line), environment: environment)
     }
 
-    func run(_ options: String, _ script: String = "true") async throws -> Tool.Finished {
+    package func run(_ options: String, _ script: String = "true") async throws -> Tool.Finished {
         try await Tool.run(
             .path(Tool.path), words("run \(options)") + ["-c", script], environment: environment)
     }
 
     /// Starts a holder, passes its token to `body`, and then terminates it with SIGTERM.
-    func hold(_ options: String, _ body: (String) async throws -> Void) async throws {
+    package func hold(_ options: String, _ body: (String) async throws -> Void) async throws {
         let arguments =
             words("run \(options)") + ["-c", "echo $REDISLOCK_FENCING_TOKEN; exec sleep 600"]
         let holder = try await Tool.run(arguments: arguments, environment: environment) { running, lines in
@@ -31,7 +31,7 @@ struct JobLock: Sendable {
         #expect(holder.status == 143, "\(holder)")
     }
 
-    func waitForQueue(of count: Int) async throws {
+    package func waitForQueue(of count: Int) async throws {
         try await waitUntil("\(count) waiters are queued") {
             try await ask("status").output.contains(", \(count) waiting")
         }

@@ -3,8 +3,8 @@ import Reservations
 import Synchronization
 
 /// A store that lets a test observe, delay or fail the operations of a waiting line.
-final class ProbedQueueStore: QueueingStoreWrapper {
-    let queueing: any QueueingReservationStore
+package final class ProbedQueueStore: QueueingStoreWrapper {
+    package let queueing: any QueueingReservationStore
     /// Called before a batch is decided. If it returns an error, the call throws that and has no effect.
     private let onDecide: @Sendable (QueueBatch) async -> StoreError?
     /// Called before requests are enqueued. If it returns an error, the call throws that and has no effect.
@@ -13,7 +13,7 @@ final class ProbedQueueStore: QueueingStoreWrapper {
     private let onDecided: @Sendable (BatchOutcome) -> Void
     private let asked = Mutex(0)
 
-    init(
+    package init(
         _ queueing: any QueueingReservationStore,
         onDecide: @escaping @Sendable (QueueBatch) async -> StoreError? = { _ in nil },
         onDecided: @escaping @Sendable (BatchOutcome) -> Void = { _ in },
@@ -26,7 +26,7 @@ final class ProbedQueueStore: QueueingStoreWrapper {
     }
 
     /// Nothing is decided before the gate opens.
-    convenience init(_ queueing: any QueueingReservationStore, closedBy gate: Gate) {
+    package convenience init(_ queueing: any QueueingReservationStore, closedBy gate: Gate) {
         self.init(
             queueing,
             onDecide: { _ in
@@ -37,18 +37,18 @@ final class ProbedQueueStore: QueueingStoreWrapper {
 
     private let left = Mutex(0)
     /// The number of withdrawals.
-    var leavings: Int { left.withLock { $0 } }
+    package var leavings: Int { left.withLock { $0 } }
 
-    func withdraw(_ request: RequestName, asker: Int64?) async throws(StoreError) -> QueuedRequest? {
+    package func withdraw(_ request: RequestName, asker: Int64?) async throws(StoreError) -> QueuedRequest? {
         let found = try await queueing.withdraw(request, asker: asker)
         left.withLock { $0 += 1 }
         return found
     }
 
     /// How many requests were looked up.
-    var requestsAsked: Int { asked.withLock { $0 } }
+    package var requestsAsked: Int { asked.withLock { $0 } }
 
-    func enqueue(
+    package func enqueue(
         _ claims: [Claim], in partition: Int, limits: IntakeLimits
     ) async throws(StoreError) -> [IntakeOutcome] {
         if let error = await onEnqueue(claims) { throw error }
@@ -56,7 +56,7 @@ final class ProbedQueueStore: QueueingStoreWrapper {
     }
 
     /// Runs to completion even if its task is cancelled, like a statement that was already sent.
-    func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
+    package func decide(_ batch: QueueBatch) async throws(StoreError) -> BatchOutcome {
         let result = await Task.detached { [self] () -> Result<BatchOutcome, StoreError> in
             if let error = await onDecide(batch) { return .failure(error) }
             do throws(StoreError) {
@@ -70,21 +70,21 @@ final class ProbedQueueStore: QueueingStoreWrapper {
         return try result.get()
     }
 
-    func requests(_ names: [RequestName]) async throws(StoreError) -> [QueuedRequest?] {
+    package func requests(_ names: [RequestName]) async throws(StoreError) -> [QueuedRequest?] {
         asked.withLock { $0 += names.count }
         return try await queueing.requests(names)
     }
 }
 
 /// A number of permits: `take()` succeeds while some are left.
-final class Countdown: Sendable {
+package final class Countdown: Sendable {
     private let left: Mutex<Int>
 
-    init(_ count: Int) {
+    package init(_ count: Int) {
         left = Mutex(count)
     }
 
-    func take() -> Bool {
+    package func take() -> Bool {
         left.withLock { left in
             guard left > 0 else { return false }
             left -= 1
@@ -92,18 +92,20 @@ final class Countdown: Sendable {
         }
     }
 
-    func add(_ count: Int) { left.withLock { $0 += count } }
+    package func add(_ count: Int) { left.withLock { $0 += count } }
 
-    var isOver: Bool { left.withLock { $0 == 0 } }
+    package var isOver: Bool { left.withLock { $0 == 0 } }
 }
 
 /// Counts who takes the line over.
-final class CountedStore: QueueingStoreWrapper {
-    let queueing: any QueueingReservationStore = InMemoryReservationStore()
+package final class CountedStore: QueueingStoreWrapper {
+    package let queueing: any QueueingReservationStore = InMemoryReservationStore()
     private let count = Mutex(0)
-    var takeovers: Int { count.withLock { $0 } }
+    package var takeovers: Int { count.withLock { $0 } }
 
-    func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
+    package init() {}
+
+    package func takePartition(_ partition: Int, token: Int64) async throws(StoreError) -> TakeoverOutcome {
         count.withLock { $0 += 1 }
         return try await queueing.takePartition(partition, token: token)
     }

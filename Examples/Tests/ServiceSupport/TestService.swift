@@ -1,11 +1,9 @@
 import Foundation
 import Logging
-import MetricsSupport
 import NIOHTTP1
 import RedislockKit
 import ReservationServiceKit
 import Subprocess
-@_exported import SuiteSupport
 import TestSupport
 import Testing
 
@@ -16,22 +14,27 @@ import Testing
 #endif
 
 /// The stores that the service's tests run against.
-enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
+package enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
     case sqlite, postgreSQL
 
-    var testDescription: String { rawValue }
+    package var testDescription: String { rawValue }
 }
 
 /// A running service and a client that talks with it over HTTP.
-struct TestService: Sendable {
-    static let adminToken = "operator-of-tests"
+package struct TestService: Sendable {
+    package static let adminToken = "operator-of-tests"
 
-    let running: Server.Running
-    let http: WebClient
-    var shop: Shop { running.shop }
+    package let running: Server.Running
+    package let http: WebClient
+    package var shop: Shop { running.shop }
+
+    package init(running: Server.Running, http: WebClient) {
+        self.running = running
+        self.http = http
+    }
 
     /// Runs `body` against a service on a free port, with its own servers and store.
-    static func with(
+    package static func with(
         _ kind: StoreKind = .sqlite, store: String? = nil, nodes: [String] = [],
         logger: Logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }),
         _ adjust: (inout ServiceSettings) -> Void = { _ in },
@@ -67,7 +70,7 @@ struct TestService: Sendable {
     }
 
     /// A new database in the cluster that all tests share.
-    static func makeDatabase() async throws -> String {
+    package static func makeDatabase() async throws -> String {
         let cluster = try await PostgreSQLTestCluster.shared.value
         let name = "service_\(UUID().uuidString.prefix(8).lowercased())"
         let made = try await Subprocess.run(
@@ -81,20 +84,20 @@ struct TestService: Sendable {
     // MARK: Requests
 
     /// Guarded by immutability: the parsed JSON is only read.
-    struct Answer: @unchecked Sendable {
-        let head: WebClient.Head
-        let bytes: Data
-        let json: [String: Any]
+    package struct Answer: @unchecked Sendable {
+        package let head: WebClient.Head
+        package let bytes: Data
+        package let json: [String: Any]
 
-        var status: Int { head.status }
-        var text: String { String(decoding: bytes, as: UTF8.self) }
-        var code: String? { json["code"] as? String }
-        var id: String? { json["id"] as? String }
-        var state: String? { json["state"] as? String }
-        func header(_ name: String) -> String? { head[name] }
+        package var status: Int { head.status }
+        package var text: String { String(decoding: bytes, as: UTF8.self) }
+        package var code: String? { json["code"] as? String }
+        package var id: String? { json["id"] as? String }
+        package var state: String? { json["state"] as? String }
+        package func header(_ name: String) -> String? { head[name] }
     }
 
-    func send(
+    package func send(
         _ method: HTTPMethod, _ path: String, as buyer: Buyer? = nil, token: String? = nil, key: String? = nil,
         body: String? = nil, headers: [(String, String)] = [], within: Duration = .seconds(60)
     ) async throws -> Answer {
@@ -109,13 +112,13 @@ struct TestService: Sendable {
     }
 
     /// Opens an event stream, and returns its text in chunks.
-    func events(
+    package func events(
         _ path: String, as buyer: Buyer? = nil, headers: [(String, String)] = []
     ) throws -> some AsyncSequence<String, any Error> {
         try Self.events(running.url + path, as: buyer, headers: headers, http)
     }
 
-    static func events(
+    package static func events(
         _ url: String, as buyer: Buyer? = nil, headers: [(String, String)] = [], _ http: WebClient
     ) throws -> some AsyncSequence<String, any Error> {
         var request = WebClient.Request(.GET, url)
@@ -133,13 +136,13 @@ struct TestService: Sendable {
         }
     }
 
-    func admin(
+    package func admin(
         _ method: HTTPMethod, _ path: String, key: String? = nil, body: String? = nil
     ) async throws -> Answer {
         try await send(method, path, token: Self.adminToken, key: key, body: body)
     }
 
-    func hold(
+    package func hold(
         _ line: String, as buyer: Buyer, ttl: Int? = nil, key: String = UUID().uuidString,
         headers: [(String, String)] = []
     ) async throws -> Answer {
@@ -148,13 +151,14 @@ struct TestService: Sendable {
             .POST, "/v1/reservations", as: buyer, key: key, body: "{\"lines\":[\(line)]\(ttl)}", headers: headers)
     }
 
-    func seat(_ label: String, as buyer: Buyer, ttl: Int? = nil, key: String = UUID().uuidString) async throws -> Answer
+    package func seat(_ label: String, as buyer: Buyer, ttl: Int? = nil, key: String = UUID().uuidString) async throws
+        -> Answer
     {
         try await hold("{\"item\":\"concert\",\"seat\":\"\(label)\"}", as: buyer, ttl: ttl, key: key)
     }
 
     /// Repeats the request while the store is too busy or the same request is still in progress.
-    func verdict(onSeat label: String, as buyer: Buyer, key: String) async throws -> Answer {
+    package func verdict(onSeat label: String, as buyer: Buyer, key: String) async throws -> Answer {
         while true {
             let answer = try await seat(label, as: buyer, key: key)
             if answer.status != 503, answer.code != "idempotency-in-progress" { return answer }
@@ -163,17 +167,19 @@ struct TestService: Sendable {
 }
 
 /// A buyer with a new identity.
-struct Buyer: Sendable {
-    let token = Caller.makeSecret()
+package struct Buyer: Sendable {
+    package let token = Caller.makeSecret()
+
+    package init() {}
 }
 
 /// The built program.
-enum Program {
+package enum Program {
     /// Timeouts for `serve`. The node timeout is the longest that its leases of 5 s allow.
-    static let patience = ["--node-timeout", "1600ms", "--connect-timeout", "20s"]
+    package static let patience = ["--node-timeout", "1600ms", "--connect-timeout", "20s"]
 
     /// The build puts the executable next to the test bundle.
-    static let path: String = {
+    package static let path: String = {
         do {
             return try SupervisedProcess.sibling("reservation-service")
         } catch {

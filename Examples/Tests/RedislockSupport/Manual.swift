@@ -3,14 +3,14 @@ import TestSupport
 import Testing
 
 /// The recipes of the manual, as a reader would copy them.
-enum Manual {
-    static func page(_ name: String) throws -> String {
-        let root = (0..<5).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
+package enum Manual {
+    package static func page(_ name: String) throws -> String {
+        let root = (0..<4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
         return try String(contentsOf: root.appendingPathComponent("docs/\(name)"), encoding: .utf8)
     }
 
     /// Returns the only code block that contains `words`.
-    static func recipe(with words: String, in name: String = "reference/redislock.md") throws -> String {
+    package static func recipe(with words: String, in name: String = "reference/redislock.md") throws -> String {
         let blocks = try page(name).components(separatedBy: "```").enumerated().filter { !$0.offset.isMultiple(of: 2) }
         let found = blocks.map(\.element).filter { $0.contains(words) }
         try #require(found.count == 1, "\(found.count) recipes of \(name) have \(words)")
@@ -18,13 +18,15 @@ enum Manual {
     }
 
     /// Creates the Redis user of a recipe, with the password "secret".
-    static func addUser(_ words: String, to server: RedisTestServer, in name: String = "operating/redis.md") throws {
+    package static func addUser(_ words: String, to server: RedisTestServer, in name: String = "operating/redis.md")
+        throws
+    {
         let rule = try recipe(with: words, in: name).replacing("PASSWORD", with: "secret")
         try #require(try server.send(rule.split(separator: " ").map(String.init)) == .text("OK"))
     }
 
     /// Runs `lines` in a shell. Each `./NAME.sh` prints its name, and `date` reports `now` if that is not empty.
-    static func run(_ lines: String, on url: String, now: String = "") async throws -> Tool.Finished {
+    package static func run(_ lines: String, on url: String, now: String = "") async throws -> Tool.Finished {
         let prelude = """
             set -e
             PATH='\(Tool.path.removingLastComponent())':$PATH

@@ -2,7 +2,7 @@ import Subprocess
 import TestSupport
 
 /// Runs `command` under the lock "job" on `server`.
-func run(
+package func run(
     _ server: RedisTestServer, _ options: [String] = [], command: [String],
     environment: [String: String] = [:], input: String = ""
 ) async throws -> Tool.Finished {

@@ -1,6 +1,6 @@
 import Reservations
 
-func stateOrError(_ body: () async throws(ReservationError) -> Reservation) async -> String {
+package func stateOrError(_ body: () async throws(ReservationError) -> Reservation) async -> String {
     do throws(ReservationError) {
         return try await body().state.rawValue
     } catch {
@@ -8,6 +8,6 @@ func stateOrError(_ body: () async throws(ReservationError) -> Reservation) asyn
     }
 }
 
-func waitingCount(in store: InMemoryReservationStore) async throws -> Int {
+package func waitingCount(in store: InMemoryReservationStore) async throws -> Int {
     try await store.lag().map(\.waiting).reduce(0, +)
 }

@@ -3,19 +3,20 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
+import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing
 
 /// One process of an application, with a waiting line and a service that uses it.
-struct QueueRig: Sendable {
-    let store: any QueueingReservationStore
-    let queue: any ReservationQueue
-    let locks: RedisLocks
-    let line: WaitingLine
-    let service: ReservationService
+package struct QueueRig: Sendable {
+    package let store: any QueueingReservationStore
+    package let queue: any ReservationQueue
+    package let locks: RedisLocks
+    package let line: WaitingLine
+    package let service: ReservationService
 
-    init(
+    package init(
         store: any QueueingReservationStore, queue: any ReservationQueue, locks: RedisLocks,
         _ configure: (inout WaitingLine.Configuration) -> Void = { _ in },
         now: @escaping @Sendable () -> ContinuousClock.Instant = { .now }
@@ -43,7 +44,8 @@ struct QueueRig: Sendable {
     }
 
     /// Runs the line for the duration of `body`.
-    func running<Result: Sendable>(_ body: @escaping @Sendable (QueueRig) async throws -> Result) async throws -> Result
+    package func running<Result: Sendable>(_ body: @escaping @Sendable (QueueRig) async throws -> Result) async throws
+        -> Result
     {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await line.run() }
@@ -56,7 +58,7 @@ struct QueueRig: Sendable {
 
 extension QueueRig {
     /// Simulates another process that uses the same store, queue and lock server.
-    static func with<Result: Sendable>(
+    package static func with<Result: Sendable>(
         _ store: any QueueingReservationStore, _ queue: any ReservationQueue, _ server: RedisTestServer,
         ttl: Duration = .seconds(60), _ configure: (inout WaitingLine.Configuration) -> Void = { _ in },
         _ body: @escaping @Sendable (QueueRig) async throws -> Result
@@ -77,7 +79,7 @@ extension QueueRig {
     }
 
     /// Submits a request for one unit, and expects it to get a ticket.
-    func submit(_ holder: String, key: String = "k", _ item: String = "shirt") async throws -> Ticket {
+    package func submit(_ holder: String, key: String = "k", _ item: String = "shirt") async throws -> Ticket {
         switch try await service.submit([Line(.counted(item))], for: holder, key: key) {
         case .queued(let ticket): return ticket
         case .reserved: throw TestSupportError("\(holder) was not put into a line.")
@@ -85,7 +87,7 @@ extension QueueRig {
     }
 
     /// Reserves a shirt, and returns the outcome. Unlike `outcome(of:)`, it accepts a request that is already decided.
-    func reserved(_ holder: String, key: String = "k") async -> String {
+    package func reserved(_ holder: String, key: String = "k") async -> String {
         do throws(ReservationError) {
             return try await service.reserve([Line(.counted("shirt"))], for: holder, key: key).state.rawValue
         } catch {
@@ -94,19 +96,19 @@ extension QueueRig {
     }
 
     /// Submits a request, and waits for its outcome.
-    func outcome(of holder: String) async throws -> String {
+    package func outcome(of holder: String) async throws -> String {
         await (try await submit(holder)).outcome()
     }
 
     /// Submits requests for `count` buyers, one after the other.
-    func submit(_ count: Int) async throws -> [Ticket] {
+    package func submit(_ count: Int) async throws -> [Ticket] {
         var tickets: [Ticket] = []
         for buyer in 0..<count { tickets.append(try await submit("buyer-\(buyer)")) }
         return tickets
     }
 
     /// The outcomes of the tickets, in the same order.
-    static func outcomes(_ tickets: [Ticket]) async -> [String] {
+    package static func outcomes(_ tickets: [Ticket]) async -> [String] {
         await withTaskGroup(of: (Int, String).self) { group in
             for (index, ticket) in tickets.enumerated() { group.addTask { (index, await ticket.outcome()) } }
             return await group.reduce(into: Array(repeating: "", count: tickets.count)) { $0[$1.0] = $1.1 }
@@ -116,7 +118,7 @@ extension QueueRig {
 
 extension Ticket {
     /// The reservation's state, or the error's code.
-    func outcome() async -> String {
+    package func outcome() async -> String {
         do throws(ReservationError) {
             return try await reservation().state.rawValue
         } catch {
@@ -126,7 +128,7 @@ extension Ticket {
 }
 
 /// Runs `body` with a rig whose store and queue are in memory by default, and whose locks use a new Redis server.
-func withQueueRig<Result: Sendable>(
+package func withQueueRig<Result: Sendable>(
     store: any QueueingReservationStore = InMemoryReservationStore(),
     queue: any ReservationQueue = InMemoryReservationQueue(),
     now: @escaping @Sendable () -> ContinuousClock.Instant = { .now },
@@ -147,7 +149,7 @@ func withQueueRig<Result: Sendable>(
 }
 
 extension RedisStreamQueue.Configuration {
-    static var patient: RedisStreamQueue.Configuration {
+    package static var patient: RedisStreamQueue.Configuration {
         var configuration = RedisStreamQueue.Configuration()
         configuration.timeout = .seconds(30)
         return configuration
@@ -155,7 +157,7 @@ extension RedisStreamQueue.Configuration {
 }
 
 extension ReservationStore {
-    func stock(_ bucket: Bucket, _ count: Int) async throws {
+    package func stock(_ bucket: Bucket, _ count: Int) async throws {
         _ = try await restock(StockChange(bucket: bucket, delta: count, actor: "test"))
     }
 }

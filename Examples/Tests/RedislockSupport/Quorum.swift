@@ -1,17 +1,17 @@
 import TestSupport
 
 /// Several private servers, and the environment that points redislock to them.
-struct Quorum {
-    let servers: [RedisTestServer]
+package struct Quorum {
+    package let servers: [RedisTestServer]
 
-    var environment: [String: String] { Self.environment(servers.map(\.url)) }
+    package var environment: [String: String] { Self.environment(servers.map(\.url)) }
 
-    static func environment(_ urls: [String]) -> [String: String] {
+    package static func environment(_ urls: [String]) -> [String: String] {
         ["REDISLOCK_NODES": urls.joined(separator: ",")]
     }
 
     /// Starts servers that have never voted, one for each of `options`.
-    static func withNew<Result>(
+    package static func withNew<Result>(
         _ options: [RedisTestServer.Options], started: [RedisTestServer] = [],
         _ body: (Quorum) async throws -> Result
     ) async throws -> Result {
@@ -21,12 +21,14 @@ struct Quorum {
         }
     }
 
-    static func withNew<Result>(_ count: Int = 3, _ body: (Quorum) async throws -> Result) async throws -> Result {
+    package static func withNew<Result>(_ count: Int = 3, _ body: (Quorum) async throws -> Result) async throws
+        -> Result
+    {
         try await withNew(Array(repeating: RedisTestServer.Options(), count: count), body)
     }
 
     /// Starts servers and runs `redislock init`, so that they vote at once.
-    static func with<Result>(_ count: Int = 3, _ body: (Quorum) async throws -> Result) async throws -> Result {
+    package static func with<Result>(_ count: Int = 3, _ body: (Quorum) async throws -> Result) async throws -> Result {
         try await withNew(count) { quorum in
             let result = try await Tool.run("init", environment: quorum.environment)
             guard result.status == 0 else { throw TestSupportError("init: \(result)") }
@@ -35,7 +37,7 @@ struct Quorum {
     }
 
     /// Sends a command to every running node, and returns the replies.
-    func ask(_ words: String...) throws -> [String] {
+    package func ask(_ words: String...) throws -> [String] {
         try servers.filter { $0.processIdentifier != 0 }.map { try $0.send(words).description }
     }
 }

@@ -3,13 +3,12 @@ import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
 import ReservationsPostgreSQL
-@_exported import SuiteSupport
 import Synchronization
 import TestSupport
 import Testing
 
 /// Runs `body` with a client for `url`, by default the shared cluster, and then closes the client.
-func withClient(
+package func withClient(
     url: String? = nil, schema: String = "public", _ change: (inout ClientConfiguration) -> Void = { _ in },
     _ body: (PostgreSQLClient) async throws -> Void
 ) async throws {
@@ -32,12 +31,12 @@ func withClient(
 }
 
 /// A schema name that no other test has.
-func freshSchema() -> String {
+package func freshSchema() -> String {
     "test_\(ReservationID.make().description.split(separator: "-").joined().suffix(16))"
 }
 
 /// Runs `body` with a store in a schema of its own, and closes it.
-func withStore(
+package func withStore(
     url: String? = nil, settings: [String: String] = [:], onNotice: (@Sendable (String) -> Void)? = nil,
     _ change: (inout PostgreSQLReservationStore.Configuration) -> Void = { _ in },
     _ body: (PostgreSQLReservationStore) async throws -> Void
@@ -63,7 +62,7 @@ func withStore(
 }
 
 /// Runs `body` with a shop whose locks do not time out, and with a second client for its database.
-func withPatientShop(
+package func withPatientShop(
     _ body: (ShopChecker, PostgreSQLReservationStore, Bystander) async throws -> Void
 ) async throws {
     let settings = ["application_name": freshSchema(), "idle_in_transaction_session_timeout": "0"]
@@ -84,19 +83,19 @@ func withPatientShop(
 }
 
 /// A claim for shirts.
-func claim(_ quantity: Int = 1, key: String? = nil, limit: Int? = nil, by holder: String = "ann") -> Claim {
+package func claim(_ quantity: Int = 1, key: String? = nil, limit: Int? = nil, by holder: String = "ann") -> Claim {
     Claim(
         id: .make(), holder: holder, cart: Cart(trusted: [Line(.counted("shirt"), quantity: quantity)]),
         ttl: .seconds(60), totalHold: .seconds(600), maximumLiveHolds: limit,
         request: key.map { RequestKey(caller: holder, key: $0, operation: "reserve", fingerprint: "f") })
 }
 
-func stock(_ store: PostgreSQLReservationStore, _ quantity: Int) async throws {
+package func stock(_ store: PostgreSQLReservationStore, _ quantity: Int) async throws {
     _ = try await store.restock(StockChange(bucket: .counted("shirt"), delta: quantity, actor: "test"))
 }
 
 /// Returns once `count` claims are waiting for a row lock.
-func expectWaiters(_ count: Int, _ store: PostgreSQLReservationStore) async throws(DatabaseError) {
+package func expectWaiters(_ count: Int, _ store: PostgreSQLReservationStore) async throws(DatabaseError) {
     let start = ContinuousClock.now
     while ContinuousClock.now - start < .seconds(30) {
         let rows = try await store.client.query(
@@ -111,7 +110,7 @@ func expectWaiters(_ count: Int, _ store: PostgreSQLReservationStore) async thro
 }
 
 extension Result where Failure == any Error {
-    init(_ body: () async throws -> Success) async {
+    package init(_ body: () async throws -> Success) async {
         do {
             self = .success(try await body())
         } catch {
@@ -120,12 +119,14 @@ extension Result where Failure == any Error {
     }
 }
 
-struct PostgreSQLHarness: StoreHarness {
-    let postgres: PostgreSQLReservationStore
+package struct PostgreSQLHarness: StoreHarness {
+    package let postgres: PostgreSQLReservationStore
 
-    var store: any ReservationStore { postgres }
+    package init(postgres: PostgreSQLReservationStore) { self.postgres = postgres }
 
-    func age(_ id: ReservationID, by duration: Duration) async throws {
+    package var store: any ReservationStore { postgres }
+
+    package func age(_ id: ReservationID, by duration: Duration) async throws {
         _ = try await postgres.client.query(
             """
             UPDATE reservation SET expires_at = expires_at - $2::interval, hard_deadline = hard_deadline - $2::interval,
@@ -134,22 +135,22 @@ struct PostgreSQLHarness: StoreHarness {
             """, ["\(id)", "\(duration.components.seconds) s"])
     }
 
-    func ageRequests(by duration: Duration) async throws {
+    package func ageRequests(by duration: Duration) async throws {
         _ = try await postgres.client.query(
             "UPDATE request SET since = since - $1::interval, queued_at = queued_at - $1::interval",
             ["\(duration.components.seconds) s"])
     }
 
     /// Does nothing, because the store's creator closes it.
-    func finish() async {}
+    package func finish() async {}
 }
 
-enum TestedStrategy: String, CaseIterable, Sendable {
+package enum TestedStrategy: String, CaseIterable, Sendable {
     case atomic, optimistic, pessimistic, locked
 }
 
 /// Runs `body` with a rig that has its own store, and a lock client whose clock does not advance.
-func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
+package func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
     try await withStore { store in
         let bed = try LockTestBed()
         let chosen: Strategy =
@@ -174,14 +175,16 @@ func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws ->
 }
 
 /// Collects notices that arrive on another thread.
-final class Notebook: Sendable {
+package final class Notebook: Sendable {
     private let notes = Mutex<[String]>([])
 
-    func write(_ note: String) {
+    package init() {}
+
+    package func write(_ note: String) {
         notes.withLock { $0.append(note) }
     }
 
-    func take() -> [String] {
+    package func take() -> [String] {
         notes.withLock { notes in
             defer { notes = [] }
             return notes

@@ -1,13 +1,14 @@
 import Reservations
+import SuiteSupport
 import TestSupport
 
 /// A queue on a private Redis server.
-enum StreamQueueRig {
-    static func names(_ numbers: Range<Int>) -> [RequestName] {
+package enum StreamQueueRig {
+    package static func names(_ numbers: Range<Int>) -> [RequestName] {
         numbers.map { RequestName(caller: "buyer-\($0)", key: "k") }
     }
 
-    static func with(
+    package static func with(
         _ options: RedisTestServer.Options = .init(), timeout: Duration? = nil,
         _ body: (RedisStreamQueue, RedisTestServer) async throws -> Void
     ) async throws {
@@ -27,14 +28,14 @@ enum StreamQueueRig {
     }
 
     /// Makes the server a replica. Its master does not exist, because only the role matters.
-    static func demote(_ server: RedisTestServer) throws {
+    package static func demote(_ server: RedisTestServer) throws {
         _ = try server.command("REPLICAOF", "127.0.0.1", "1")
     }
 }
 
 extension RedisStreamQueue {
     /// Appends each request with the number 1.
-    func append(_ names: [RequestName], to partition: Int) async throws(QueueError) {
+    package func append(_ names: [RequestName], to partition: Int) async throws(QueueError) {
         try await append(names.map { WaitingRequest(name: $0, number: 1) }, to: partition)
     }
 }

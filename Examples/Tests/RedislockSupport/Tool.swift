@@ -1,7 +1,6 @@
 @_spi(Redislock) import RedisLocks
 import RedislockKit
 import Subprocess
-@_exported import SuiteSupport
 import TestSupport
 
 #if canImport(System)
@@ -11,28 +10,28 @@ import TestSupport
 #endif
 
 /// Runs the built redislock executable as a subprocess.
-enum Tool {
-    struct Finished: Sendable {
+package enum Tool {
+    package struct Finished: Sendable {
         /// The status as a shell reports it: 128 + n after signal n.
-        var status: Int32
-        var output: String
-        var errors: String
+        package var status: Int32
+        package var output: String
+        package var errors: String
         /// Whether a signal ended the program itself.
-        var wasSignalled: Bool
+        package var wasSignalled: Bool
 
-        var errorLines: [Substring] { errors.split(separator: "\n") }
+        package var errorLines: [Substring] { errors.split(separator: "\n") }
     }
 
     /// A program that still runs.
-    struct Running {
-        let pid: Int32
-        let send: (Signal) throws -> Void
+    package struct Running {
+        package let pid: Int32
+        package let send: (Signal) throws -> Void
     }
 
-    typealias Lines = SubprocessOutputSequence.StringSequence<UTF8>.AsyncIterator
+    package typealias Lines = SubprocessOutputSequence.StringSequence<UTF8>.AsyncIterator
 
     /// The build puts the executable next to the test bundle.
-    static let path: FilePath = {
+    package static let path: FilePath = {
         do {
             return try FilePath(SupervisedProcess.sibling("redislock"))
         } catch {
@@ -41,12 +40,12 @@ enum Tool {
     }()
 
     /// Generous timeouts for a shell command line. A busy machine may exceed the default of half a second per request.
-    static let patience = "--ttl 55s --node-timeout 15s --connect-timeout 20s"
+    package static let patience = "--ttl 55s --node-timeout 15s --connect-timeout 20s"
     /// Generous timeouts with a shorter ttl, for a test that waits for a renewal.
-    static let renewing = "--ttl 15s --node-timeout 4s --connect-timeout 20s"
+    package static let renewing = "--ttl 15s --node-timeout 4s --connect-timeout 20s"
 
     /// Adds generous timeouts that fit the test's ttl. The test's own options come later, and override them.
-    static func patient(_ arguments: [String]) -> [String] {
+    package static func patient(_ arguments: [String]) -> [String] {
         guard let command = arguments.first,
             ["run", "status", "break", "init", "leader", "list", "forget", "acquire", "release"].contains(command)
         else {
@@ -69,19 +68,19 @@ enum Tool {
     }
 
     /// Runs redislock until it exits.
-    static func run(
+    package static func run(
         _ arguments: String..., environment: [String: String] = [:], input: String = ""
     ) async throws -> Finished {
         try await run(.path(path), arguments, environment: environment, input: input)
     }
 
     /// Runs the words of a command line against the servers at `url`.
-    static func ask(_ line: String, on url: String) async throws -> Finished {
+    package static func ask(_ line: String, on url: String) async throws -> Finished {
         try await run(.path(path), line.split(separator: " ").map(String.init), environment: ["REDISLOCK_NODES": url])
     }
 
     /// Runs any program until it exits.
-    static func run(
+    package static func run(
         _ program: Executable, _ arguments: [String], environment: [String: String] = [:], input: String = ""
     ) async throws -> Finished {
         let result = try await Subprocess.run(
@@ -95,14 +94,14 @@ enum Tool {
 
     /// Runs redislock concurrently with `body`, which can read its output line by line.
     @discardableResult
-    static func run(
+    package static func run(
         _ arguments: String..., environment: [String: String] = [:],
         beside body: (Running, inout Lines) async throws -> Void
     ) async throws -> Finished {
         try await run(arguments: arguments, environment: environment, beside: body)
     }
 
-    static func run(
+    package static func run(
         arguments: [String], environment: [String: String], beside body: (Running, inout Lines) async throws -> Void
     ) async throws -> Finished {
         var options = PlatformOptions()
@@ -127,7 +126,7 @@ enum Tool {
     /// It sets SHELL because script(1) starts that program, which is `nologin` for a user who may not log in.
     ///
     /// - Parameter line: Must begin with `exec`. Otherwise some shells stay, and die of Ctrl-C instead of redislock.
-    static func inTerminal(_ line: String) -> String { "SHELL=/bin/sh script -qec '\(line)' /dev/null" }
+    package static func inTerminal(_ line: String) -> String { "SHELL=/bin/sh script -qec '\(line)' /dev/null" }
 
     private static func inherited(_ variables: [String: String]) -> Environment {
         var changes: [Environment.Key: String?] = [:]
@@ -137,9 +136,9 @@ enum Tool {
 }
 
 extension TerminationStatus {
-    var isExit: Bool { if case .exited = self { true } else { false } }
+    package var isExit: Bool { if case .exited = self { true } else { false } }
 
-    var asInShell: Int32 {
+    package var asInShell: Int32 {
         switch self {
         case .exited(let code): code
         case .signaled(let signal): 128 + signal

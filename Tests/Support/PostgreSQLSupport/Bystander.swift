@@ -3,10 +3,12 @@ import ReservationsPostgreSQL
 import TestSupport
 
 /// Keeps a transaction open, and observes which calls wait meanwhile.
-struct Bystander {
-    let client: PostgreSQLClient
+package struct Bystander {
+    package let client: PostgreSQLClient
 
-    func during<Value: Sendable>(
+    package init(client: PostgreSQLClient) { self.client = client }
+
+    package func during<Value: Sendable>(
         _ statements: [String], commits: Bool, _ body: @Sendable () async throws -> Value
     ) async throws -> Value {
         try await client.withTransaction { (transaction) async throws(DatabaseError) in
@@ -18,7 +20,7 @@ struct Bystander {
     }
 
     /// Starts the call, and returns once it waits for this event in the server, or has ended without waiting.
-    func start<Value: Sendable>(
+    package func start<Value: Sendable>(
         until event: String, _ call: @escaping @Sendable () async throws -> Value
     ) async throws -> Task<Value, any Error> {
         let ended = Tally()

@@ -3,19 +3,18 @@ import RedisLocks
 import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
-@_exported import SuiteSupport
 import Synchronization
 
 /// The in-memory store, optionally behind a wrapper.
-struct MemoryHarness: StoreHarness {
-    let memory = InMemoryReservationStore()
-    let store: any ReservationStore
+package struct MemoryHarness: StoreHarness {
+    package let memory = InMemoryReservationStore()
+    package let store: any ReservationStore
 
-    init(_ before: (InMemoryReservationStore) -> any ReservationStore = { $0 }) {
+    package init(_ before: (InMemoryReservationStore) -> any ReservationStore = { $0 }) {
         store = before(memory)
     }
 
-    func age(_ id: ReservationID, by duration: Duration) async throws {
+    package func age(_ id: ReservationID, by duration: Duration) async throws {
         try memory.withTables { tables, _ in
             guard let old = tables.reservations[id] else { return }
             let seconds = -(duration / .seconds(1))
@@ -30,7 +29,7 @@ struct MemoryHarness: StoreHarness {
         }
     }
 
-    func ageRequests(by duration: Duration) async throws {
+    package func ageRequests(by duration: Duration) async throws {
         try memory.withTables { tables, _ in
             for var row in tables.requests.values {
                 row.since.addTimeInterval(-(duration / .seconds(1)))
@@ -39,18 +38,18 @@ struct MemoryHarness: StoreHarness {
         }
     }
 
-    func finish() async {
+    package func finish() async {
         await store.close()
     }
 }
 
 /// The built-in strategies that the conformance tests run with.
-enum TestedStrategy: String, CaseIterable, Sendable {
+package enum TestedStrategy: String, CaseIterable, Sendable {
     case atomic, optimistic, pessimistic, locked
 }
 
 /// Runs `body` with a temporary rig, whose lock client has a clock that does not advance.
-func withRig(
+package func withRig(
     _ harness: MemoryHarness = MemoryHarness(), _ make: (LockTestBed) -> Strategy,
     _ body: (Rig) async throws -> Void
 ) async throws {
@@ -67,7 +66,7 @@ func withRig(
     try result.get()
 }
 
-func withRig(
+package func withRig(
     _ harness: MemoryHarness = MemoryHarness(), _ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void
 ) async throws {
     try await withRig(
@@ -84,7 +83,7 @@ func withRig(
 }
 
 extension ReservationService.Configuration {
-    static func with(_ strategy: Strategy) -> Self {
+    package static func with(_ strategy: Strategy) -> Self {
         var configuration = Self()
         configuration.strategy = strategy
         return configuration

@@ -76,17 +76,21 @@ final class LockedStrategy: BuiltInStrategy {
     private func decide(_ batch: ClaimBatch) async -> FencedWriter.Write {
         if let results = await resultsBeforeLocking(batch) { return .init(results: results) }
         // Without a fallback, every claim must wait for Redis.
-        switch await mayFallBack && breaker.isOpen ? nil : writeUnderLock(batch) {
+        if mayFallBack, breaker.isOpen { return await writeWithoutLock(batch) }
+        switch await writeUnderLock(batch) {
         case .success(let write):
             return .init(
                 results: zip(write.results, batch.members).map(Self.reportingLostLease), overtaken: write.overtaken)
-        case .failure(let error) where !mayFallBack || error.code != .unavailable:
+        case .failure(let error):
+            if mayFallBack, error.code == .unavailable { return await writeWithoutLock(batch) }
             return .init(results: batch.fail(with: error))
-        case .failure, nil:
-            var results = await batch.send(by: .atomic)
-            for index in results.indices { results[index].fellBack = true }
-            return .init(results: results)
         }
+    }
+
+    private func writeWithoutLock(_ batch: ClaimBatch) async -> FencedWriter.Write {
+        var results: [StrategyResult] = await batch.send(by: .atomic)
+        for index in results.indices { results[index].fellBack = true }
+        return .init(results: results)
     }
 
     /// The buckets whose carts a batch that does not wait must leave out.
@@ -156,15 +160,18 @@ final class LockedStrategy: BuiltInStrategy {
         case .overloaded where breaker.isOpen: return StoreError(.unavailable, error.message)
         case .overloaded: return StoreError(.busy, error.message, attempts: 0)
         case .waitTimedOut: return StoreError(.busy, error.message)
-        case .quorumUnreachable, .fencingUnavailable, .closed,
-            .misconfigured where error.isLoginOutage && mayFallBack:
-            breaker.open(on: batch.clock) { [batchLocks, names = names(of: batch)] in
-                await batchLocks.awaitNodes(for: names)
-            }
-            return StoreError(.unavailable, error.message)
+        case .quorumUnreachable, .fencingUnavailable, .closed: return openBreaker(after: error, in: batch)
+        case .misconfigured where error.isLoginOutage && mayFallBack: return openBreaker(after: error, in: batch)
         case .misconfigured where error.isLoginOutage: return .loginOutage(error.message)
         case .reentrant, .notHeld: return StoreError(.failed, error.message)
         default: return StoreError(error.code.leaseLossReason == nil ? .misconfigured : .busy, error.message)
         }
+    }
+
+    private func openBreaker(after error: LockError, in batch: ClaimBatch) -> StoreError {
+        breaker.open(on: batch.clock) { [batchLocks, names = names(of: batch)] in
+            await batchLocks.awaitNodes(for: names)
+        }
+        return StoreError(.unavailable, error.message)
     }
 }

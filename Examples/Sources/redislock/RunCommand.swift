@@ -104,7 +104,8 @@ struct RunCommand: Operation {
 
             RUNNING A COMMAND AS ANOTHER USER
               redislock cannot terminate a command that sudo runs as root. Write
-              "sudo redislock run -- ...", not "redislock run -- sudo ...".
+              "sudo -E redislock run -- ...", not "redislock run -- sudo ...". The option
+              -E keeps your REDISLOCK_ variables.
             """
     )
 

@@ -29,7 +29,10 @@ enum Relay {
         try await onThread {
             let all = routes.map { relay_route(listener: $0.listener, port: $0.port, target_port: $0.target) }
             relay_run(all, CInt(all.count), delay.nanoseconds / 2)
-            throw failure()
+            let error: BenchmarkError = failure()
+            // The harness has stopped reading this process's output.
+            FileHandle.standardError.write(Data("\(error)\n".utf8))
+            throw error
         }
     }
 

@@ -1,3 +1,6 @@
+// Without this, pselect() refuses descriptors from FD_SETSIZE on under macOS.
+#define _DARWIN_UNLIMITED_SELECT
+
 #include "CRelay.h"
 
 #include <arpa/inet.h>
@@ -8,6 +11,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/select.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -31,9 +35,25 @@ typedef struct side {
     chunk *first, *last;
 } side;
 
-// Indexed by descriptor. pselect() is used because poll() cannot wait for less than a millisecond, and macOS has no
-// ppoll().
-static side sides[FD_SETSIZE];
+// Each relayed connection takes two descriptors.
+enum { most_descriptors = 8 * FD_SETSIZE };
+
+// pselect() is used because poll() cannot wait for less than a millisecond, and macOS has no ppoll(). It reads these
+// parts as one long set.
+typedef struct descriptor_set {
+    fd_set parts[most_descriptors / FD_SETSIZE];
+} descriptor_set;
+
+static void add(int descriptor, descriptor_set *set) {
+    FD_SET(descriptor % FD_SETSIZE, &set->parts[descriptor / FD_SETSIZE]);
+}
+
+static int contains(int descriptor, const descriptor_set *set) {
+    return FD_ISSET(descriptor % FD_SETSIZE, &set->parts[descriptor / FD_SETSIZE]);
+}
+
+// Indexed by descriptor.
+static side sides[most_descriptors];
 static int highest;
 
 #if defined(__linux__)
@@ -48,28 +68,28 @@ static void set_reading(int descriptor, int is_on) {
     epoll_ctl(readers, is_on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, descriptor, &event);
 }
 
-static void watch_readers(fd_set *readable) { FD_SET(readers, readable); }
+static void watch_readers(descriptor_set *readable) { add(readers, readable); }
 
-static void collect_readers(fd_set *readable) {
-    static struct epoll_event events[FD_SETSIZE];
-    int count = FD_ISSET(readers, readable) ? epoll_wait(readers, events, FD_SETSIZE, 0) : 0;
-    for (int index = 0; index < count; index++) FD_SET(events[index].data.fd, readable);
+static void collect_readers(descriptor_set *readable) {
+    static struct epoll_event events[most_descriptors];
+    int count = contains(readers, readable) ? epoll_wait(readers, events, most_descriptors, 0) : 0;
+    for (int index = 0; index < count; index++) add(events[index].data.fd, readable);
 }
 
 #else
 
-static fd_set readers;
+static descriptor_set readers;
 
 static int begin_reading(void) { return 0; }
 
 static void set_reading(int descriptor, int is_on) {
-    if (is_on) FD_SET(descriptor, &readers);
-    else FD_CLR(descriptor, &readers);
+    if (is_on) add(descriptor, &readers);
+    else FD_CLR(descriptor % FD_SETSIZE, &readers.parts[descriptor / FD_SETSIZE]);
 }
 
-static void watch_readers(fd_set *readable) { *readable = readers; }
+static void watch_readers(descriptor_set *readable) { *readable = readers; }
 
-static void collect_readers(fd_set *readable) { (void)readable; }
+static void collect_readers(descriptor_set *readable) { (void)readable; }
 
 #endif
 
@@ -123,20 +143,30 @@ static void close_side(int descriptor) {
     close(descriptor);
 }
 
-// Closes the client's connection if its server cannot be reached.
-static void accept_client(const relay_route *route) {
+// Closes the client's connection if its server cannot be reached. Fails when the descriptors run out, because a client
+// that lacks one of its connections still works, but differently, and would falsify the measurement.
+static int accept_client(const relay_route *route) {
     struct sockaddr_in address = loopback(route->target_port);
     int client = accept(route->listener, NULL, NULL);
-    if (client < 0) return;
+    if (client < 0) return errno == EMFILE || errno == ENFILE ? -1 : 0;
     int server = socket(AF_INET, SOCK_STREAM, 0);
-    if (server >= 0 && server < FD_SETSIZE && client < FD_SETSIZE &&
-        connect(server, (struct sockaddr *)&address, sizeof address) == 0) {
+    if (server < 0) return -1;
+    if (connect(server, (struct sockaddr *)&address, sizeof address) == 0) {
         open_side(client, server);
         open_side(server, client);
-        return;
+        return 0;
     }
     close(client);
-    if (server >= 0) close(server);
+    close(server);
+    return 0;
+}
+
+// Raises or lowers the limit of open files, so that the system hands out only descriptors that fit into a set.
+static int limit_descriptors(void) {
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return -1;
+    limit.rlim_cur = limit.rlim_max < most_descriptors ? limit.rlim_max : most_descriptors;
+    return setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 static int receive(int descriptor, uint64_t delay_ns) {
@@ -174,12 +204,12 @@ static void deliver(int descriptor, uint64_t now) {
 }
 
 // Adds the sockets that must become writable, and returns the longest time to wait, in nanoseconds.
-static uint64_t watch(fd_set *writable, uint64_t now) {
+static uint64_t watch(descriptor_set *writable, uint64_t now) {
     uint64_t wait = 60000000000u;
     for (int descriptor = 0; descriptor <= highest; descriptor++) {
         const side *from = &sides[descriptor];
         if (from->first == NULL) continue;
-        if (from->first->due_ns <= now) FD_SET(from->peer, writable);
+        if (from->first->due_ns <= now) add(from->peer, writable);
         else if (from->first->due_ns - now < wait) wait = from->first->due_ns - now;
     }
     return wait;
@@ -191,25 +221,24 @@ void relay_run(const relay_route *routes, int count, uint64_t delay_ns) {
     // By default a timer may be 50 microseconds late.
     prctl(PR_SET_TIMERSLACK, 1UL);
 #endif
-    if (begin_reading() < 0) return;
+    if (limit_descriptors() != 0 || begin_reading() < 0) return;
     for (;;) {
-        fd_set readable, writable;
-        FD_ZERO(&readable);
-        FD_ZERO(&writable);
+        descriptor_set readable = {0};
+        descriptor_set writable = {0};
         watch_readers(&readable);
-        for (int index = 0; index < count; index++) FD_SET(routes[index].listener, &readable);
+        for (int index = 0; index < count; index++) add(routes[index].listener, &readable);
         uint64_t wait = watch(&writable, now_ns());
         struct timespec timeout = {(time_t)(wait / 1000000000u), (long)(wait % 1000000000u)};
-        if (pselect(highest + 1, &readable, &writable, NULL, &timeout, NULL) < 0) {
+        if (pselect(highest + 1, readable.parts, writable.parts, NULL, &timeout, NULL) < 0) {
             if (errno == EINTR) continue;
             return;
         }
         collect_readers(&readable);
         for (int descriptor = 0; descriptor <= highest; descriptor++)
-            if (sides[descriptor].is_open && FD_ISSET(descriptor, &readable) && receive(descriptor, delay_ns) != 0) return;
+            if (sides[descriptor].is_open && contains(descriptor, &readable) && receive(descriptor, delay_ns) != 0) return;
         for (int descriptor = 0; descriptor <= highest; descriptor++)
             if (sides[descriptor].first != NULL) deliver(descriptor, now_ns());
         for (int index = 0; index < count; index++)
-            if (FD_ISSET(routes[index].listener, &readable)) accept_client(&routes[index]);
+            if (contains(routes[index].listener, &readable) && accept_client(&routes[index]) != 0) return;
     }
 }

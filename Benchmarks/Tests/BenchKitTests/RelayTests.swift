@@ -36,6 +36,14 @@ import Testing
         }
     }
 
+    @Test func `the relay carries more connections than one fd_set has room for`() async throws {
+        try await Self.with { _, relayed in
+            let connections = try (0..<600).map { _ in try RawConnection(relayed[0]) }
+            let replies = try connections.map { try $0.query(["PING"]) }
+            #expect(replies.allSatisfy { $0 == "PONG" })
+        }
+    }
+
     @Test func `a stopped server does not block the relay for another server`() async throws {
         try await Self.with { servers, relayed in
             let stuck = try RawConnection(relayed[0], patience: .milliseconds(100))

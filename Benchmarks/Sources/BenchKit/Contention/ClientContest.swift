@@ -2,7 +2,7 @@ import Synchronization
 
 /// Clients in up to eight processes that compete for one name. Half of the processes are further from the servers.
 ///
-/// Each run has new processes, because a relay cannot keep the connections of several such contests open.
+/// Each run has new processes, so that the connections of other contests do not slow the relay.
 final class ClientContest: ContestContender {
     private static let mostProcesses: Int = 8
 

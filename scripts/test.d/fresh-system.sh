@@ -9,7 +9,8 @@ PATH+=:/usr/sbin:/sbin
 # readme_commands scripts|swiftpm
 readme_commands() {
     if [[ $1 == scripts ]]; then
-        grep '^\./scripts/' "$ROOT/README.md"
+        # The README also names the benchmark, which alone would take most of this part's time.
+        grep -E '^\./scripts/(demo|test)( |$)' "$ROOT/README.md"
         return
     fi
     # Keep the servers that apt installs away from the ports of this machine.

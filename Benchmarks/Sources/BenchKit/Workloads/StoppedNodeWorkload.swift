@@ -117,8 +117,4 @@ extension Duration {
         let (seconds, attoseconds) = components
         return UInt64(max(seconds, 0)) * 1_000_000_000 + UInt64(max(attoseconds, 0) / 1_000_000_000)
     }
-
-    fileprivate static func / (duration: Duration, divisor: Double) -> Duration {
-        .nanoseconds(Int64(Double(duration.nanoseconds) / divisor))
-    }
 }

@@ -17,7 +17,7 @@ struct ReleasedLockTests {
             _ = [metrics.failed(.waitTimedOut), metrics.lost(.taken)]
             _ = [metrics.replanted(at: "a"), metrics.clockStepped(at: "a"), metrics.watchFailed(at: "a")]
             _ = [LockMetrics.failures(ofService: "a"), LockMetrics.missedRuns(ofService: "a")]
-            _ = LockMetrics.failing(ofJob: "a")
+            _ = [LockMetrics.failing(ofJob: "a"), LockMetrics.failedRecently(ofJob: "a")]
             metrics.record(NodeTiming(report: NodeReport(node: "a", outcome: .won), latency: nil))
             var observer = FailoverObserver(logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
             let replication = LockStatus.Replication(master: "a", term: "0", replicas: 2, neededConfirmations: 1)

@@ -68,7 +68,7 @@ final class AddressRace: LinkDelegate {
             startTimer = reactor.schedule(at: now + (deadline - now) / (unstarted.count + 1)) { self.startNext() }
         }
         let link = Link(
-            configuration: configuration, location: url.location, peer: url.tlsPeer, reactor: reactor, delegate: self)
+            configuration: configuration, label: url.label, peer: url.tlsPeer, reactor: reactor, delegate: self)
         let handshake = Handshake(url: url, clientName: configuration.clientName, preamble: preamble)
         entrants.append(Entrant(url: url, link: link, start: now, handshake: handshake))
         latest = link
@@ -91,7 +91,7 @@ final class AddressRace: LinkDelegate {
         guard let index = index(of: link) else { return }
         let entrant: Entrant = entrants[index]
         configuration.tlsAdvisor.noteResponse(from: entrant.url)
-        switch entrants[index].handshake.receive(value, from: entrant.url.location) {
+        switch entrants[index].handshake.receive(value, from: entrant.url.label) {
         case .more: break
         case .failed(let error): drop(link, because: error)
         case .done:
@@ -133,7 +133,7 @@ final class AddressRace: LinkDelegate {
         guard let first = entrants.first?.url ?? unstarted.first else { return finish(.failure(summary)) }
         failures += entrants.map { .silence(.connectTimedOut, of: $0.url, for: deadline - $0.start) }
         if failures.isEmpty {
-            failures = [RedisError(.connectTimedOut, "No time was left to connect to \(first.location).")]
+            failures = [RedisError(.connectTimedOut, "No time was left to connect to \(first.label).")]
         }
         var error: RedisError = summary
         if !error.isPermanent, !error.concernsLogin {

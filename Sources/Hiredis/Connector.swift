@@ -78,6 +78,7 @@ final class Connector: LinkDelegate {
     func send(_ command: RedisCommand) -> Bool { readyLink?.send(command) ?? false }
 
     var location: String { url.location }
+    var label: String { url.label }
     var readyLink: Link? { if case .ready(let link, _) = state { link } else { nil } }
     var isReady: Bool { readyLink != nil }
 
@@ -115,11 +116,11 @@ final class Connector: LinkDelegate {
         guard case .error(let error) = value else {
             return replace(
                 because: RedisError(
-                    .protocolViolation, "\(location) sent a reply that nobody asked for; is it a Redis server?"))
+                    .protocolViolation, "\(label) sent a reply that nobody asked for; is it a Redis server?"))
         }
         replace(
             because: RedisError(
-                .connectionLost, "\(location) closed the connection: \(error.message).", serverError: error,
+                .connectionLost, "\(label) closed the connection: \(error.message).", serverError: error,
                 isPermanent: error.outcome == .misconfigured))
     }
 
@@ -148,9 +149,9 @@ final class Connector: LinkDelegate {
         setHealth(.connecting)
         attemptDeadline = reactor.now + configuration.connectTimeout
         state = .resolving
-        setTimer(at: attemptDeadline) { [location] in
+        setTimer(at: attemptDeadline) { [label] in
             RedisError(
-                .connectTimedOut, "The provider of the address of \(location) took longer than `connectTimeout`.")
+                .connectTimedOut, "The provider of the address of \(label) took longer than `connectTimeout`.")
         }
         endpointRequest = EndpointRequest(endpoints, reactor: reactor) { result in
             do throws(RedisError) {
@@ -172,9 +173,9 @@ final class Connector: LinkDelegate {
 
     private func findCredentials() {
         guard let provider = configuration.credentials else { return findAddresses() }
-        setTimer(at: attemptDeadline) { [location] in
+        setTimer(at: attemptDeadline) { [label] in
             RedisError(
-                .connectTimedOut, "The provider of credentials for \(location) took longer than `connectTimeout`."
+                .connectTimedOut, "The provider of credentials for \(label) took longer than `connectTimeout`."
             ).concerningLogin
         }
         credentialsRequest = CredentialsRequest(provider, location: location, reactor: reactor) { result in
@@ -235,7 +236,7 @@ final class Connector: LinkDelegate {
     /// Reports trouble with the login. If the client has logged in before, a refusal is returned as an outage.
     private func recording(_ error: RedisError) -> RedisError {
         guard error.concernsLogin, let logins = configuration.logins, logins.hasLoggedIn else { return error }
-        logins.failed(at: location, because: error.message, gist: error.gist)
+        logins.failed(at: label, because: error.message, gist: error.gist)
         return error.isPermanent ? error.asLoginOutage : error
     }
 
@@ -276,7 +277,7 @@ final class Connector: LinkDelegate {
         self.latency = latency
         lastFailure = nil
         if configuration.provesLogin { configuration.logins?.hasLoggedIn = true }
-        configuration.logins?.succeeded(at: location)
+        configuration.logins?.succeeded(at: label)
         state = .ready(link, since: reactor.now)
         setHealth(.ready)
         owner?.connectorIsReady()
@@ -321,13 +322,13 @@ extension Connector {
     func timeOutError(of request: Request) -> RedisError {
         if request.sentAt != nil {
             return RedisError(
-                .timedOut, "\(location) did not reply to \(request.name) in time.", mayHaveBeenExecuted: true)
+                .timedOut, "\(label) did not reply to \(request.name) in time.", mayHaveBeenExecuted: true)
         }
         if let lastFailure, lastFailure.isLoginOutage { return lastFailure }
         // Blame a running lookup only if the previous failure, if any, was also one of name resolution.
         if hosts.isWaiting, lastFailure == nil || lastFailure?.code == .resolutionFailed { return url.lookupTimeout }
         guard case .backingOff(_, let reason) = health else {
-            return RedisError(.timedOut, "\(request.name) could not be sent to \(location) in time.")
+            return RedisError(.timedOut, "\(request.name) could not be sent to \(label) in time.")
         }
         return RedisError(
             .timedOut, "\(request.name) could not be sent in time. \(reason.message)", serverError: reason.serverError)

@@ -35,34 +35,34 @@ package struct RedisLimits: Sendable, Equatable {
     }
 
     /// The error for a reply that the guard refused; `nil` if it refused none.
-    func error(for trip: CInt, at location: String) -> RedisError? {
+    func error(for trip: CInt, at label: String) -> RedisError? {
         switch redis_locks_trip(rawValue: UInt32(trip)) {
         case REDIS_LOCKS_TRIP_NONE: nil
         case REDIS_LOCKS_TRIP_DEPTH:
-            RedisError(.replyTooLarge, "A reply from \(location) nests deeper than \(depth) arrays (limits.depth).")
+            RedisError(.replyTooLarge, "A reply from \(label) nests deeper than \(depth) arrays (limits.depth).")
         case REDIS_LOCKS_TRIP_ELEMENTS:
             RedisError(
                 .replyTooLarge,
-                "An array in a reply from \(location) has more than \(elements) elements (limits.elements).")
+                "An array in a reply from \(label) has more than \(elements) elements (limits.elements).")
         case REDIS_LOCKS_TRIP_TOTAL:
             RedisError(
                 .replyTooLarge,
-                "A reply from \(location) has more than \(totalElements) elements (limits.totalElements).")
-        case REDIS_LOCKS_TRIP_BULK: tooLong(at: location)
+                "A reply from \(label) has more than \(totalElements) elements (limits.totalElements).")
+        case REDIS_LOCKS_TRIP_BULK: tooLong(at: label)
         case REDIS_LOCKS_TRIP_BYTES:
             RedisError(
                 .replyTooLarge,
-                "The strings in a reply from \(location) have more than \(totalBytes) bytes (limits.totalBytes).")
+                "The strings in a reply from \(label) have more than \(totalBytes) bytes (limits.totalBytes).")
         case REDIS_LOCKS_TRIP_TYPE:
-            RedisError(.protocolViolation, "\(location) sent a RESP3 reply on a RESP2 connection.")
-        default: RedisError(.replyTooLarge, "There was no memory for a reply from \(location).")
+            RedisError(.protocolViolation, "\(label) sent a RESP3 reply on a RESP2 connection.")
+        default: RedisError(.replyTooLarge, "There was no memory for a reply from \(label).")
         }
     }
 
-    func tooLong(at location: String) -> RedisError {
+    func tooLong(at label: String) -> RedisError {
         RedisError(
             .replyTooLarge,
-            "A string or line in a reply from \(location) is longer than \(bulkBytes) or \(lineBytes) bytes "
+            "A string or line in a reply from \(label) is longer than \(bulkBytes) or \(lineBytes) bytes "
                 + "(limits.bulkBytes, limits.lineBytes).")
     }
 }

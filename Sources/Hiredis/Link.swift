@@ -33,7 +33,7 @@ final class Link: ReadinessHandler {
     private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: 16 * 1_024, alignment: 1)
     private let limits: RedisLimits
     private let earlyWriteSize: Int
-    private let location: String
+    private let label: String
     private let reactor: Reactor
     /// The expected TLS peer; `nil` for an unencrypted connection.
     private let peer: TLSPeer?
@@ -58,13 +58,13 @@ final class Link: ReadinessHandler {
     private(set) var writeCount = 0
 
     init(
-        configuration: RedisConfiguration, location: String, peer: TLSPeer?, reactor: Reactor,
+        configuration: RedisConfiguration, label: String, peer: TLSPeer?, reactor: Reactor,
         delegate: any LinkDelegate
     ) {
         limits = configuration.limits
         earlyWriteSize = configuration.earlyWriteSize
         self.peer = peer
-        self.location = location
+        self.label = label
         self.reactor = reactor
         self.delegate = delegate
         replyGuard = limits.makeGuard()
@@ -89,7 +89,7 @@ final class Link: ReadinessHandler {
         guard let created else {
             // A Unix socket connects at once, or not at all.
             let reason = error == EAGAIN ? "its backlog of connections is full" : String(cString: strerror(error))
-            throw RedisError(.connectFailed, "Could not connect to \(location): \(reason).")
+            throw RedisError(.connectFailed, "Could not connect to \(label): \(reason).")
         }
         redis_locks_tune_socket(created.pointee.fd, CInt(clamping: keepalive.components.seconds))
         redis_locks_install_guard(created.pointee.reader, replyGuard)
@@ -177,10 +177,10 @@ final class Link: ReadinessHandler {
         let error = redis_locks_connect_error(context.pointee.fd)
         guard error == 0 else {
             return fail(
-                RedisError(.connectFailed, "Could not connect to \(location): \(String(cString: strerror(error)))."))
+                RedisError(.connectFailed, "Could not connect to \(label): \(String(cString: strerror(error)))."))
         }
         guard redis_locks_is_self_connected(context.pointee.fd) == 0 else {
-            return fail(RedisError(.connectFailed, "Could not connect to \(location): nothing listens there."))
+            return fail(RedisError(.connectFailed, "Could not connect to \(label): nothing listens there."))
         }
         isConnected = true
         redis_locks_do_not_delay(context.pointee.fd)
@@ -214,13 +214,13 @@ final class Link: ReadinessHandler {
             freeReplyObject(reply)
             delegate?.link(self, didReceive: value)
         }
-        if !isClosed, unparsedBytes > limits.unparsedBytes { fail(limits.tooLong(at: location)) }
+        if !isClosed, unparsedBytes > limits.unparsedBytes { fail(limits.tooLong(at: label)) }
     }
 
     private func parseError(of reader: UnsafeMutablePointer<redisReader>) -> RedisError {
-        if let error = limits.error(for: replyGuard.pointee.trip, at: location) { return error }
+        if let error = limits.error(for: replyGuard.pointee.trip, at: label) { return error }
         let text = Self.text(reader.pointee.errstr)
-        return RedisError(.protocolViolation, "\(location) does not speak the Redis protocol: \(text).")
+        return RedisError(.protocolViolation, "\(label) does not speak the Redis protocol: \(text).")
     }
 
     // MARK: Writing
@@ -251,7 +251,7 @@ final class Link: ReadinessHandler {
     /// Takes the socket from hiredis, and begins TLS on it.
     private func encrypt(_ context: UnsafeMutablePointer<redisContext>, for peer: TLSPeer) {
         guard let tls = TLSChannel(to: peer, socket: context.pointee.fd) else {
-            return fail(RedisError(.connectFailed, "There was no memory for TLS with \(location)."))
+            return fail(RedisError(.connectFailed, "There was no memory for TLS with \(label)."))
         }
         context.pointee.fd = -1
         self.tls = tls
@@ -265,7 +265,7 @@ final class Link: ReadinessHandler {
         case .ended: endedTooEarly()
         case .failed(let failure):
             let code = failure.isPermanent ? RedisError.Code.refused : .connectFailed
-            fail(RedisError(code, "No TLS with \(location): \(failure.reason).").concerningLogin)
+            fail(RedisError(code, "No TLS with \(label): \(failure.reason).").concerningLogin)
         }
     }
 
@@ -288,7 +288,7 @@ final class Link: ReadinessHandler {
         case .waiting, .done: break
         case .ended: fail(lossOfConnection("the server closed it"))
         case .failed(let failure) where failure.isPermanent:
-            fail(RedisError(.refused, "\(location) ended the encrypted connection: \(failure.reason).").concerningLogin)
+            fail(RedisError(.refused, "\(label) ended the encrypted connection: \(failure.reason).").concerningLogin)
         case .failed(let failure): fail(lossOfConnection(failure.reason))
         }
     }
@@ -296,7 +296,7 @@ final class Link: ReadinessHandler {
     private func endedTooEarly() {
         let remedy: String =
             "Redis also does that when it has too many clients, so check its log and its `maxclients`."
-        fail(RedisError(.connectFailed, "\(location) ended the connection during the TLS handshake. \(remedy)"))
+        fail(RedisError(.connectFailed, "\(label) ended the connection during the TLS handshake. \(remedy)"))
     }
 
     /// Like `redis_locks_flush`. Encrypts in chunks, because OpenSSL's buffer stays as large as the largest write.
@@ -311,7 +311,7 @@ final class Link: ReadinessHandler {
     }
 
     private func lossOfConnection(_ reason: String) -> RedisError {
-        RedisError(.connectionLost, "The connection to \(location) was lost: \(reason).")
+        RedisError(.connectionLost, "The connection to \(label) was lost: \(reason).")
     }
 
     // MARK: Closing

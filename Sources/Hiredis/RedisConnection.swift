@@ -151,7 +151,7 @@ package final class RedisConnection {
         if queue.count >= configuration.maximumPending {
             throw RedisError(
                 .overloaded,
-                "\(queue.count) commands wait for \(connector.location) already; the limit is maximumPending.")
+                "\(queue.count) commands wait for \(connector.label) already; the limit is maximumPending.")
         }
         if request.deadline <= now { throw connector.timeOutError(of: request) }
     }
@@ -223,7 +223,7 @@ package final class RedisConnection {
         guard let request = queue.oldestSent else { return connector.replace(afterUnasked: value) }
         if case .error(let error) = value, error.isAuthenticationFailure, configuration.logins != nil {
             // A proxy may keep a connection open after its token has expired. Only a new one logs in again.
-            let sentence: String = "\(location) no longer accepts this connection's login (\(error.code))."
+            let sentence: String = "\(connector.label) no longer accepts this connection's login (\(error.code))."
             return connector.replace(because: RedisError(.authenticationFailed, sentence, serverError: error))
         }
         connector.confirmHealthy()
@@ -291,7 +291,7 @@ package final class RedisConnection {
         }
         // Before the completions run: a request that is repeated at once must not use the connection that is given up.
         if let stalled = stallInstant(givenUp: expired.map(\.id)), stalled <= now {
-            let sentence = "\(connector.location) left a command unanswered for too long; the connection was replaced."
+            let sentence = "\(connector.label) left a command unanswered for too long; the connection was replaced."
             connector.replace(because: RedisError(.connectionLost, sentence))
         }
         for (_, complete, error) in expired { complete(.failure(error)) }
@@ -369,7 +369,7 @@ package final class RedisConnection {
     }
 
     private func closedError(sent: Bool) -> RedisError {
-        RedisError(.closed, "The connection to \(connector.location) is closed.", mayHaveBeenExecuted: sent)
+        RedisError(.closed, "The connection to \(connector.label) is closed.", mayHaveBeenExecuted: sent)
     }
 }
 

@@ -88,7 +88,7 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
     /// This error of one address, with a gist that the server's other addresses share.
     func seen(at server: RedisURL) -> RedisError {
         var error: RedisError = self
-        error.gist = gist.replacing(server.location, with: server.at(server.endpoint).location)
+        error.gist = gist.replacing(server.label, with: server.location)
         return error
     }
 
@@ -165,6 +165,6 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
     /// The error for a server that has used up its time.
     static func silence(_ code: Code, of server: RedisURL, for time: Duration) -> RedisError {
         let milliseconds: Double = max(time / .milliseconds(1), 0).rounded()
-        return RedisError(code, "\(server.location) did not answer within \(milliseconds / 1000) seconds.")
+        return RedisError(code, "\(server.label) did not answer within \(milliseconds / 1000) seconds.")
     }
 }

@@ -249,7 +249,7 @@ package final class RedisSubscriber {
             isProbing = false
         } else if isProbing {
             isProbing = false
-            let error = RedisError(.connectionLost, "\(connector.location) was silent after a probe.")
+            let error = RedisError(.connectionLost, "\(connector.label) was silent after a probe.")
             onSilence?(error)
             connector.replace(because: error)
         } else if let channel = channels.first {

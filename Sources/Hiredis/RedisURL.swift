@@ -16,6 +16,13 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
     package enum Endpoint: Sendable, Hashable {
         case tcp(host: String, port: Int)
         case unix(path: String)
+
+        var location: String {
+            switch self {
+            case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+            case .unix(let path): path
+            }
+        }
     }
 
     /// How the master is found.
@@ -66,7 +73,7 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
     package var description: String {
         let credentials = user == nil && password == nil ? "" : "***@"
         let scheme = tls == nil ? "redis" : "rediss"
-        let hosts = seeds.map { at($0).location }.joined(separator: ",")
+        let hosts = seeds.map(\.location).joined(separator: ",")
         switch (topology, endpoint) {
         case (.sentinel(let service), _):
             return "\(scheme)+sentinel://\(credentials)\(hosts)/\(service.name)/\(database)"
@@ -105,15 +112,11 @@ package struct RedisURL: Sendable, Hashable, CustomStringConvertible, CustomRefl
 
     package var customMirror: Mirror { Mirror(self, children: ["description": description]) }
 
-    /// The host and port, or the path. If the host has been looked up, its address follows in parentheses.
-    package var location: String {
-        let place: String =
-            switch endpoint {
-            case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
-            case .unix(let path): path
-            }
-        return address.map { "\(place) (\($0))" } ?? place
-    }
+    /// The server's identity: its host and port, or its path. Programs get this text, so its form is fixed.
+    package var location: String { endpoint.location }
+
+    /// The server's name in messages. If the host has been looked up, its address follows in parentheses.
+    var label: String { address.map { "\(location) (\($0))" } ?? location }
 
     /// The peer that an encrypted connection must verify.
     var tlsPeer: TLSPeer? {

@@ -108,8 +108,8 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         let commands = ["MASTER", "GET-MASTER-ADDR-BY-NAME"].map { RedisCommand("SENTINEL", $0, service) }
         querier.ask(sentinel, commands, until: deadline) { [self] result in
             guard !isClosed else { return }
-            let location: String = sentinel.location
-            let response = result.flatMap { read($0, from: location) }.mapError { Self.explained($0, of: location) }
+            let label: String = sentinel.label
+            let response = result.flatMap { read($0, from: label) }.mapError { Self.explained($0, of: label) }
             round.poll.record(response, from: host, isIPv6: sentinel.address?.contains(":") == true)
             answered(round)
         }

@@ -42,13 +42,13 @@ final class SlotMapFetcher {
 
     private static func map(in reply: RedisValue, from server: RedisURL) -> Result<SlotMap, RedisError> {
         guard let error = reply.serverError else {
-            let nonsense = RedisError(.protocolViolation, "\(server.location) answered CLUSTER SLOTS with no slots.")
+            let nonsense = RedisError(.protocolViolation, "\(server.label) answered CLUSTER SLOTS with no slots.")
             return SlotMap(reply, from: server.endpoint).map(Result.success) ?? .failure(nonsense)
         }
         guard error.message.contains("cluster support disabled") else {
-            return .failure(.refusal(of: "CLUSTER SLOTS", by: server.location, error))
+            return .failure(.refusal(of: "CLUSTER SLOTS", by: server.label, error))
         }
         return .failure(
-            RedisError(.refused, "\(server.location) is not a Redis Cluster; use a redis:// URL for it."))
+            RedisError(.refused, "\(server.label) is not a Redis Cluster; use a redis:// URL for it."))
     }
 }

@@ -1,6 +1,8 @@
+import RedisLocks
 import Reservations
 import ReservationsSupport
 import SuiteSupport
+import Synchronization
 import TestSupport
 import Testing
 
@@ -8,8 +10,11 @@ import Testing
 struct RedisQueueTopologyTests {
     private typealias Queue = StreamQueueRig
 
-    private func withQueue(_ url: String, _ body: (RedisStreamQueue) async throws -> Void) async throws {
-        let queue = try RedisStreamQueue(url, configuration: .patient)
+    private func withQueue(
+        _ url: String, configuration: RedisStreamQueue.Configuration = .patient,
+        _ body: (RedisStreamQueue) async throws -> Void
+    ) async throws {
+        let queue = try RedisStreamQueue(url, configuration: configuration)
         do {
             try await body(queue)
         } catch {
@@ -68,6 +73,37 @@ struct RedisQueueTopologyTests {
                 try await queue.append(Queue.names(3..<4), to: 0)
                 #expect(try await next.map(\.request) == Queue.names(3..<4))
             }
+        }
+    }
+
+    /// Uses a queue, and returns the arguments of its providers of credentials.
+    private func serversOfProviders(_ url: String) async throws -> Set<String> {
+        let servers = Mutex<Set<String>>([])
+        var configuration = RedisStreamQueue.Configuration.patient
+        configuration.credentials = { server in
+            servers.withLock { _ = $0.insert(server) }
+            return .init(password: "secret")
+        }
+        configuration.sentinelCredentials = configuration.credentials
+        try await withQueue(url, configuration: configuration) { try await $0.append(Queue.names(0..<1), to: 0) }
+        return servers.withLock { $0 }
+    }
+
+    @Test("A provider of credentials gets the host and port of a server that is given by name")
+    func namedServers() async throws {
+        var options = RedisTestGroup.Options(replicas: 0, sentinels: 1)
+        options.server.password = "secret"
+        options.sentinel.password = "secret"
+        try await RedisTestGroup.with(options) { group async throws in
+            let master = "localhost:\(group.master.port)"
+            let sentinel = "localhost:\(group.sentinels[0].port)"
+            #expect(try await serversOfProviders("redis://\(master)") == [master])
+            #expect(
+                try await serversOfProviders("redis+sentinel://\(sentinel)/locks") == [sentinel, group.master.address])
+        }
+        try await RedisTestCluster.with(.init(shards: 1, server: options.server)) { cluster async throws in
+            let seed = "localhost:\(cluster.servers[0].port)"
+            #expect(try await serversOfProviders("redis+cluster://\(seed)") == [seed, cluster.servers[0].address])
         }
     }
 

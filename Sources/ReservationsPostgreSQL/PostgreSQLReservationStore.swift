@@ -59,7 +59,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         public var acquireTimeout: Duration = .seconds(10)
         /// How long it may take to connect and log in. The default is 5 seconds.
         ///
-        /// A positive `connect_timeout` in the URL takes precedence.
+        /// Each address of the URL's servers gets this time. A positive `connect_timeout` in the URL takes precedence.
         public var connectTimeout: Duration = .seconds(5)
         /// How long a statement may run before it fails with `StoreError.Code.busy`. The default is 15 seconds.
         ///

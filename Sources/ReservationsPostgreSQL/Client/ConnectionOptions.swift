@@ -1,4 +1,5 @@
 import CLibPQ
+import Reactor
 
 #if canImport(Darwin)
     import Darwin
@@ -8,12 +9,17 @@ import CLibPQ
 
 /// The server's location and the login details, parsed from a URL or from `keyword=value` pairs.
 package struct ConnectionOptions: Sendable {
-    struct Host: Sendable, Hashable {
+    struct Host: Sendable, Hashable, CustomStringConvertible {
         /// A name, an address, or the folder of a Unix socket; empty for libpq's default socket.
         let name: String
         let port: String
 
         var isSocket: Bool { name.isEmpty || name.hasPrefix("/") || name.hasPrefix("@") }
+
+        var description: String {
+            let place: String = name.isEmpty ? "the default socket" : name
+            return port.isEmpty ? place : "\(place):\(port)"
+        }
     }
 
     let hosts: [Host]
@@ -21,6 +27,9 @@ package struct ConnectionOptions: Sendable {
     let keywords: [String: String]
     /// The addresses from `hostaddr`. If they are given, no DNS lookup is needed.
     private let addresses: [String]?
+
+    /// Whether `load_balance_hosts` asks for a random order.
+    private let shufflesHosts: Bool
 
     /// The value of `connect_timeout`, which libpq itself enforces only in blocking calls.
     let connectTimeout: Duration?
@@ -87,6 +96,7 @@ package struct ConnectionOptions: Sendable {
             return Host(name: name, port: port)
         }
         addresses = numeric
+        shufflesHosts = (given["load_balance_hosts"] ?? Self.default("load_balance_hosts")) == "random"
         keywords = given.merging(Self.defaults) { given, _ in given }
     }
 
@@ -104,29 +114,36 @@ package struct ConnectionOptions: Sendable {
     }
 
     /// The hosts and ports for error messages, without the user or the password.
-    package var location: String {
-        let places = hosts.map { host in
-            let name = host.name.isEmpty ? "the default socket" : host.name
-            return host.port.isEmpty ? name : "\(name):\(host.port)"
-        }
-        return places.joined(separator: ", ")
-    }
+    package var location: String { hosts.map(\.description).joined(separator: ", ") }
 
-    /// Returns the keywords for libpq. Each host is listed once for each of its addresses, so that all are tried.
+    /// Returns each address of each host, in the order in which libpq would try them.
     ///
-    /// - Parameter first: the index of the address to try first, modulo their number. The others follow in order.
-    func connectKeywords(resolved: [String: [String]], startingAt first: Int = 0) -> [(String, String)] {
-        var places: [(name: String, address: String, port: String)] = []
+    /// - Parameter first: the address to try first, if it is still among them. The others follow in order.
+    func servers(resolved: [String: [String]], startingAt first: ServerAddress? = nil) -> [ServerAddress] {
+        var servers: [ServerAddress] = []
         for (index, host) in hosts.enumerated() {
             let found = self.addresses.map { [$0[index]] } ?? (host.isSocket ? [""] : resolved[host.name] ?? [])
-            places += found.map { (host.name, $0, host.port) }
+            servers += found.map { ServerAddress(host: host, address: $0) }
         }
-        let start = first % max(places.count, 1)
-        places = Array(places[start...] + places[..<start])
+        let start: Int = servers.firstIndex { $0.host == first?.host && $0.address == first?.address } ?? 0
+        servers = Array(servers[start...] + servers[..<start])
+        if shufflesHosts { servers.shuffle() }
+        guard keywords["target_session_attrs"] == "prefer-standby", servers.count > 1 else { return servers }
+        return ["standby", "any"].flatMap { attributes in
+            servers.map { ServerAddress(host: $0.host, address: $0.address, sessionAttributes: attributes) }
+        }
+    }
+
+    /// Returns the keywords for libpq. They include the address, so that libpq resolves nothing itself.
+    func connectKeywords(for server: ServerAddress, credentials: LoginCredentials? = nil) -> [(String, String)] {
+        var keywords: [String: String] = keywords
+        if let attributes = server.sessionAttributes { keywords["target_session_attrs"] = attributes }
+        if let user = credentials?.user { keywords["user"] = user }
+        if let password = credentials?.password { keywords["password"] = password }
         var pairs = keywords.map { ($0.key, $0.value) }
-        pairs.append(("host", places.map(\.name).joined(separator: ",")))
-        pairs.append(("hostaddr", places.map(\.address).joined(separator: ",")))
-        pairs.append(("port", places.map(\.port).joined(separator: ",")))
+        pairs.append(("host", server.host.name))
+        pairs.append(("hostaddr", server.address))
+        pairs.append(("port", server.host.port))
         // Empty values keep libpq from using the environment (`PGOPTIONS` here, and `PGHOSTADDR` above).
         if keywords["options"] == nil { pairs.append(("options", "")) }
         pairs.append(("replication", ""))

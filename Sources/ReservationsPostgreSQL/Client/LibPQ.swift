@@ -139,7 +139,7 @@ enum LibPQ {
         return DatabaseError(.connectFailed, "Could not connect to PostgreSQL at \(location): \(reason)")
     }
 
-    /// Finds the server's error in libpq's message. If several hosts refused the login, returns the last error.
+    /// Finds the server's error in libpq's message. If libpq has tried with and without TLS, returns the last error.
     static func serverError(in text: String) -> (state: String, message: String)? {
         for line in text.split(separator: "\n").reversed() {
             let bytes = Array(line.utf8)

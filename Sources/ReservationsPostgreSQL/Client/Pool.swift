@@ -30,8 +30,10 @@ final class Pool {
     private var sessions: [PoolMachine.ConnectionID: Session] = [:]
     private var waiting: [PoolMachine.WaiterID: Call] = [:]
     private var lastWaiter: UInt64 = 0
-    /// The index of the address to try first. It moves on when an attempt to connect fails.
-    private var firstAddress = 0
+    /// The connections that are being opened.
+    private var races: [PoolMachine.ConnectionID: ConnectRace] = [:]
+    /// The address to try first. It moves on past addresses that are silent or refuse us.
+    private var firstServer: ServerAddress?
     private var ticker: (at: Instant, timer: TimerID)?
     private var onFinish: [() -> Void] = []
     private var isFinished = false
@@ -137,10 +139,18 @@ final class Pool {
 
     private func giveUp(_ waiter: PoolMachine.WaiterID) {
         guard let call = waiting[waiter], case .waiting(_, _, let completion) = call.state,
-            let error = machine.abandon(waiter)
+            var error = machine.abandon(waiter)
         else { return }
+        // A pool without any connection is not exhausted, but still waits for a server.
+        if error.code == .exhausted, sessions.isEmpty, let obstacle { error = obstacle }
         end(waiter, call, nil)
         completion(.failure(error))
+    }
+
+    /// What the oldest attempt to connect is waiting for.
+    private var obstacle: DatabaseError? {
+        if let race = races.min(by: { $0.key < $1.key })?.value { return race.summary }
+        return resolver.waiterCount > 0 ? .slowLookup : nil
     }
 
     private func end(_ waiter: PoolMachine.WaiterID, _ call: Call, _ timer: TimerID?) {
@@ -171,36 +181,38 @@ final class Pool {
     }
 
     private func open(_ id: PoolMachine.ConnectionID) {
-        let deadline = reactor.now + configuration.connectTimeout
-        let session = Session(
-            reactor: reactor, configuration: configuration, onNotice: onNotice)
-        session.onLoss = { [weak self] in
-            guard let self else { return }
-            self.apply(self.machine.lost(id, at: self.reactor.now))
-        }
-        sessions[id] = session
+        let start: Instant = reactor.now
         let names = configuration.options.namesToResolve
-        guard !names.isEmpty else { return connect(id, session, to: [:], deadline) }
-        lookUp(names, until: deadline) { [weak self] result in
+        guard !names.isEmpty else { return connect(id, to: [:], since: start) }
+        lookUp(names, until: start + configuration.connectTimeout) { [weak self] result in
             switch result {
             case .failure(let error): self?.opened(id, .failure(error))
-            case .success(let found): self?.connect(id, session, to: found, deadline)
+            case .success(let found): self?.connect(id, to: found, since: start)
             }
         }
     }
 
-    private func connect(
-        _ id: PoolMachine.ConnectionID, _ session: Session, to addresses: [String: [String]],
-        _ deadline: Instant
-    ) {
-        let first = firstAddress
-        let keywords = configuration.options.connectKeywords(resolved: addresses, startingAt: first)
-        login.open(session, with: keywords, deadline: deadline) { [weak self] result in
+    private func connect(_ id: PoolMachine.ConnectionID, to addresses: [String: [String]], since start: Instant) {
+        let servers: [ServerAddress] = configuration.options.servers(resolved: addresses, startingAt: firstServer)
+        let race = ConnectRace(
+            servers, timeout: configuration.connectTimeout, since: start, login: login, reactor: reactor
+        ) { [reactor, configuration, onNotice] server in
+            Session(server, reactor: reactor, configuration: configuration, onNotice: onNotice)
+        }
+        races[id] = race
+        race.start { [weak self] result in
             guard let self else { return }
-            // libpq waits for an unresponsive address until our deadline, so start the next attempt at the following
-            // address. Concurrent failures count as one.
-            if case .failure = result, self.firstAddress == first { self.firstAddress += 1 }
-            self.opened(id, result)
+            races[id] = nil
+            switch result {
+            case .success(let winner):
+                if winner.wasDelayed { firstServer = winner.session.server }
+                login.recordSuccess()
+                opened(id, .success(winner.session))
+            case .failure(let error):
+                // A refusal has kept the further addresses from being tried.
+                if error.code == .refused { firstServer = servers[1 % servers.count] }
+                opened(id, .failure(login.recording(error)))
+            }
         }
     }
 
@@ -213,8 +225,7 @@ final class Pool {
         var question: Resolver.Question?
         let timer = reactor.schedule(at: deadline) { [resolver] in
             if let question { resolver.abandon(question) }
-            completion(
-                .failure(DatabaseError(.connectFailed, "The database's host name could not be looked up in time.")))
+            completion(.failure(.slowLookup))
         }
         question = resolver.resolve(names) { [reactor] answer in
             reactor.cancel(timer)
@@ -229,12 +240,16 @@ final class Pool {
         }
     }
 
-    private func opened(_ id: PoolMachine.ConnectionID, _ result: Result<Void, DatabaseError>) {
+    private func opened(_ id: PoolMachine.ConnectionID, _ result: Result<Session, DatabaseError>) {
         switch result {
-        case .success: apply(machine.opened(id, at: reactor.now))
-        case .failure(let error):
-            sessions.removeValue(forKey: id)?.close()
-            apply(machine.openFailed(id, error, at: reactor.now))
+        case .success(let session):
+            session.onLoss = { [weak self] in
+                guard let self else { return }
+                self.apply(self.machine.lost(id, at: self.reactor.now))
+            }
+            sessions[id] = session
+            apply(machine.opened(id, at: reactor.now))
+        case .failure(let error): apply(machine.openFailed(id, error, at: reactor.now))
         }
     }
 
@@ -265,6 +280,11 @@ final class Pool {
         guard !isFinished else { return completion() }
         onFinish.append(completion)
         apply(machine.close())
+        for (id, race) in races {
+            races[id] = nil
+            race.cancel()
+            opened(id, .failure(.closed))
+        }
     }
 
     private func finish() {
@@ -275,4 +295,9 @@ final class Pool {
         onFinish = []
         for waiter in waiters { waiter() }
     }
+}
+
+extension DatabaseError {
+    fileprivate static let slowLookup = DatabaseError(
+        .connectFailed, "The database's host name could not be looked up in time.")
 }

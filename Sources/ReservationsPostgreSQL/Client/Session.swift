@@ -33,6 +33,8 @@ final class Session: ReadinessHandler {
         case closed
     }
 
+    let server: ServerAddress
+
     private let reactor: Reactor
     private let configuration: ClientConfiguration
     /// For tests only: it is called on the Reactor, where no user's code may run.
@@ -43,7 +45,6 @@ final class Session: ReadinessHandler {
     private var watchedSocket: CInt = -1
     private var timer: TimerID?
     private var sender = Sender()
-    private var location: String { configuration.options.location }
     /// Called when the connection breaks while it is idle.
     var onLoss: (() -> Void)?
     /// The reason and progress of the running batch's cancellation.
@@ -54,7 +55,11 @@ final class Session: ReadinessHandler {
     /// How long a cancelled statement, and the request to cancel it, may take to end before the connection is given up.
     static let cancelGrace: Duration = .seconds(3)
 
-    init(reactor: Reactor, configuration: ClientConfiguration, onNotice: ((String) -> Void)? = nil) {
+    init(
+        _ server: ServerAddress, reactor: Reactor, configuration: ClientConfiguration,
+        onNotice: ((String) -> Void)? = nil
+    ) {
+        self.server = server
         self.reactor = reactor
         self.configuration = configuration
         self.onNotice = onNotice
@@ -74,12 +79,13 @@ final class Session: ReadinessHandler {
 
     /// Connects, logs in and runs the set-up. A session that failed is closed.
     func open(
-        _ keywords: [(String, String)], deadline: Instant,
+        with credentials: LoginCredentials? = nil, deadline: Instant,
         completion: @escaping (Result<Void, DatabaseError>) -> Void
     ) {
         guard case .new = state else { return completion(.failure(DatabaseError(.failed, "The session is in use."))) }
         state = .connecting(deadline: deadline, completion)
         failConnecting(at: deadline)
+        let keywords: [(String, String)] = configuration.options.connectKeywords(for: server, credentials: credentials)
         guard let connection = LibPQ.start(keywords) else {
             return fail(DatabaseError(.connectFailed, "There is not enough memory to connect to PostgreSQL."))
         }
@@ -103,7 +109,7 @@ final class Session: ReadinessHandler {
         }
     }
 
-    /// libpq may switch sockets between two polls, to try the next address or to retry without encryption.
+    /// libpq may switch sockets between two polls, to retry without encryption.
     private func watchSocket(for interest: Readiness) {
         guard let connection else { return }
         let socket = PQsocket(connection)
@@ -141,14 +147,12 @@ final class Session: ReadinessHandler {
     }
 
     private func failConnecting(at deadline: Instant) {
-        setTimer(at: deadline) {
-            $0.fail(DatabaseError(.connectFailed, "PostgreSQL at \($0.location) did not answer in time."))
-        }
+        setTimer(at: deadline) { $0.fail(.silence(of: $0.server)) }
     }
 
     private func failConnecting() {
         guard let connection else { return }
-        fail(LibPQ.connectError(of: connection, at: location))
+        fail(LibPQ.connectError(of: connection, at: server.description))
     }
 
     // MARK: Running
@@ -288,7 +292,7 @@ final class Session: ReadinessHandler {
 
     private func failIO() {
         guard connection != nil else { return }
-        fail(DatabaseError(.connectionLost, "The connection to PostgreSQL at \(location) was lost."))
+        fail(DatabaseError(.connectionLost, "The connection to PostgreSQL at \(server) was lost."))
     }
 
     /// Closes the session and reports the error. If the running batch may commit, its effect is unknown.

@@ -7,8 +7,12 @@ import Testing
 @Suite("Connection options")
 struct ConnectionOptionsTests {
     private func keywords(_ url: String, _ resolved: [String: [String]] = [:]) throws -> [String: String] {
-        let pairs = try ConnectionOptions(url).connectKeywords(resolved: resolved)
-        return Dictionary(pairs) { _, _ in "twice" }
+        let options = try ConnectionOptions(url)
+        let servers = options.servers(resolved: resolved.isEmpty ? ["h": ["10.0.0.1"]] : resolved)
+        let all = servers.map { Dictionary(options.connectKeywords(for: $0)) { _, _ in "twice" } }
+        var found = try #require(all.first)
+        for list in ["host", "hostaddr", "port"] { found[list] = all.compactMap { $0[list] }.joined(separator: ",") }
+        return found
     }
 
     @Test("Each host name is passed to libpq with all its addresses, so that libpq resolves nothing itself")
@@ -41,18 +45,25 @@ struct ConnectionOptionsTests {
         }
     }
 
-    @Test(
-        "The address list can start at any address, and each keeps its host name and port", arguments: [0, 1, 2, 3, 5])
+    @Test("The address list can start at any address, and each keeps its host name and port", arguments: 0..<3)
     func firstAddress(first: Int) throws {
         let options = try ConnectionOptions("postgresql://one:5,two:7/shop")
-        let pairs = options.connectKeywords(
-            resolved: ["one": ["10.0.0.1", "::1"], "two": ["10.0.0.2"]], startingAt: first)
-        let found = Dictionary(pairs) { _, _ in "twice" }
-        let expected = [
-            ["one,one,two", "10.0.0.1,::1,10.0.0.2", "5,5,7"], ["one,two,one", "::1,10.0.0.2,10.0.0.1", "5,7,5"],
-            ["two,one,one", "10.0.0.2,10.0.0.1,::1", "7,5,5"],
-        ]
-        #expect(["host", "hostaddr", "port"].map { found[$0] } == expected[first % 3])
+        let resolved = ["one": ["10.0.0.1", "::1"], "two": ["10.0.0.2"]]
+        let servers = options.servers(resolved: resolved, startingAt: options.servers(resolved: resolved)[first])
+        let expected = ["one:5 (10.0.0.1)", "one:5 (::1)", "two:7 (10.0.0.2)"]
+        #expect(servers.map(\.description) == Array(expected[first...] + expected[..<first]))
+    }
+
+    @Test("With `prefer-standby`, each server is first tried as a standby")
+    func preferStandby() throws {
+        let options = try ConnectionOptions("hostaddr=10.0.0.1,10.0.0.2 port=5 target_session_attrs=prefer-standby")
+        let tries = options.servers(resolved: [:]).map { server in
+            [server.location] + options.connectKeywords(for: server).filter { $0.0 == "target_session_attrs" }.map(\.1)
+        }
+        #expect(
+            tries == [
+                ["10.0.0.1:5", "standby"], ["10.0.0.2:5", "standby"], ["10.0.0.1:5", "any"], ["10.0.0.2:5", "any"],
+            ])
     }
 
     @Test("Unix sockets and explicit addresses need no name resolution")

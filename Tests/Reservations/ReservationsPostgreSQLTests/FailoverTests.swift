@@ -26,6 +26,66 @@ struct FailoverTests {
         }
     }
 
+    /// Runs `body` with the ports of a silent server, a closed port and the primary, by the letters `s`, `c` and `p`.
+    private func withHosts(_ order: String, _ body: (_ url: String, _ silent: FakePeer) async throws -> Void)
+        async throws
+    {
+        let cluster = try await PostgreSQLTestCluster.shared.value
+        try await FakePeer.with({ try $0.hang() }) { peer in
+            let ports: [Character: UInt16] = ["s": peer.port, "p": cluster.port]
+            let hosts = order.map { "127.0.0.1:\(ports[$0, default: 1])" }
+            try await body("postgresql://postgres@\(hosts.joined(separator: ","))/postgres", peer)
+        }
+    }
+
+    @Test(
+        "a silent server at any place of the list costs less than its timeout, and delays only the first connection",
+        arguments: ["csp", "scp", "cps", "ssp"])
+    func silentServer(order: String) async throws {
+        try await withHosts(order) { url, silent in
+            try await withClient(url: url, { $0.connectTimeout = .seconds(200) }) { client in
+                _ = try await client.query("SELECT 1")
+                let attempts = silent.acceptedCount
+                _ = try? await client.query("SELECT pg_terminate_backend(pg_backend_pid())")
+                let answer = try await client.query("SELECT 1")[0, 0]
+                #expect(answer == "1")
+                #expect(silent.acceptedCount == attempts)
+            }
+        }
+    }
+
+    @Test("the error names the silent server, even if its timeout has not passed", arguments: [1, 200])
+    func silentErrorInRealTime(seconds: Int) async throws {
+        try await withHosts("cs") { url, silent in
+            let configure = { (configuration: inout ClientConfiguration) in
+                configuration.connectTimeout = .seconds(seconds)
+                configuration.acquireTimeout = .seconds(2)
+            }
+            try await withClient(url: url, configure) { client in
+                let error = try await #require(throws: DatabaseError.self) { try await client.query("SELECT 1") }
+                #expect(error.code == .connectFailed)
+                #expect(error.message.contains("PostgreSQL at 127.0.0.1:\(silent.port) did not answer"), "\(error)")
+                #expect(error.message.contains("Could not connect to PostgreSQL at 127.0.0.1:1:"), "\(error)")
+            }
+        }
+    }
+
+    @Test("a slow server is used, although the next one has been tried meanwhile")
+    func slowServer() async throws {
+        let cluster = try await PostgreSQLTestCluster.shared.value
+        let slow = try FaultProxy(to: cluster.port, speaking: .postgreSQL)
+        slow.set(.replies, .hold)
+        try await FakePeer.with({ _ in slow.heal() }) { next in
+            let url = "postgresql://postgres@127.0.0.1:\(slow.port),127.0.0.1:\(next.port)/postgres?sslmode=disable"
+            try await withClient(url: url) { client in
+                let answer = try await client.query("SELECT 1")[0, 0]
+                #expect(answer == "1")
+                #expect(slow.seen.connections == 1)
+            }
+        }
+        await slow.stop()
+    }
+
     @Test("a server that may only read is not taken for the store, unless it is asked for")
     func readOnlyServerInRealTime() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value

@@ -48,7 +48,10 @@ final class AddressRace: LinkDelegate {
     /// - Parameter completion: may be called before this returns.
     func start(completion: @escaping (Result<Winner, RedisError>) -> Void) {
         self.completion = completion
-        deadlineTimer = reactor.schedule(at: deadline) { self.timeIsUp() }
+        deadlineTimer = reactor.schedule(at: deadline) {
+            self.deadlineTimer = nil
+            self.timeIsUp()
+        }
         startNext()
     }
 
@@ -128,10 +131,11 @@ final class AddressRace: LinkDelegate {
         if isLatest { startNext() }
     }
 
-    private func timeIsUp() {
-        deadlineTimer = nil
+    /// Ends the race with the errors of the addresses that are still silent. It may be called before the deadline.
+    func timeIsUp() {
+        let end: Instant = min(reactor.now, deadline)
         guard let first = entrants.first?.url ?? unstarted.first else { return finish(.failure(summary)) }
-        failures += entrants.map { .silence(.connectTimedOut, of: $0.url, for: deadline - $0.start) }
+        failures += entrants.map { .silence(.connectTimedOut, of: $0.url, for: end - $0.start) }
         if failures.isEmpty {
             failures = [RedisError(.connectTimedOut, "No time was left to connect to \(first.label).")]
         }

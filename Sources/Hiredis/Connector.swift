@@ -8,6 +8,8 @@ final class Connector: LinkDelegate {
         case idle
         case resolving
         case connecting(AddressRace)
+        /// The race has ended, and the ``MembershipCheck`` has not. There is no link if the race has failed.
+        case checking(Link?)
         case ready(Link, since: Instant)
         case backingOff
         case refused(RedisError, until: Instant)
@@ -25,6 +27,7 @@ final class Connector: LinkDelegate {
     private var endpointRequest: EndpointRequest?
     private var reloadRequest: TLSReloadRequest?
     private var credentialsRequest: CredentialsRequest?
+    private var membershipCheck: MembershipCheck?
     /// Set by the first ``demand(by:)``: an owner that never asked for a connection need not be closed.
     private var owner: (any ConnectorOwner)?
 
@@ -69,7 +72,7 @@ final class Connector: LinkDelegate {
         case .refused(let error, let until):
             guard reactor.now >= until else { return error }
             startAttempt()
-        case .resolving, .connecting, .ready, .backingOff, .closed: break
+        case .resolving, .connecting, .checking, .ready, .backingOff, .closed: break
         }
         return nil
     }
@@ -104,7 +107,7 @@ final class Connector: LinkDelegate {
         backOff.reset()
         switch state {
         case .ready: replace(because: error)
-        case .resolving, .connecting, .backingOff:
+        case .resolving, .connecting, .checking, .backingOff:
             disconnect()
             startAttempt()
         case .idle, .refused, .closed: break
@@ -122,6 +125,18 @@ final class Connector: LinkDelegate {
             because: RedisError(
                 .connectionLost, "\(label) closed the connection: \(error.message).", serverError: error,
                 isPermanent: error.outcome == .misconfigured))
+    }
+
+    /// Ends an attempt before its deadline, with an error that says what it was waiting for.
+    func expireAttempt() {
+        switch state {
+        case .connecting(let race): race.timeIsUp()
+        case .resolving where hosts.isWaiting: fail(url.lookupTimeout)
+        case .resolving where credentialsRequest != nil:
+            let time: Duration = configuration.connectTimeout - (attemptDeadline - reactor.now)
+            fail(slowCredentials(limit: "\(RedisError.seconds(time)), which is its share of `connectTimeout`"))
+        case .idle, .resolving, .checking, .ready, .backingOff, .refused, .closed: break
+        }
     }
 
     /// Lets go of the connection, or of the attempt at one: nobody needs it any more.
@@ -161,8 +176,14 @@ final class Connector: LinkDelegate {
             } catch {
                 return self.fail(error)
             }
+            self.beginMembershipCheck()
             self.reloadCertificates()
         }
+    }
+
+    private func beginMembershipCheck() {
+        guard let membership = configuration.membership else { return }
+        membershipCheck = MembershipCheck(membership, server: url, until: attemptDeadline)
     }
 
     private func reloadCertificates() {
@@ -173,11 +194,7 @@ final class Connector: LinkDelegate {
 
     private func findCredentials() {
         guard let provider = configuration.credentials else { return findAddresses() }
-        setTimer(at: attemptDeadline) { [label] in
-            RedisError(
-                .connectTimedOut, "The provider of credentials for \(label) took longer than `connectTimeout`."
-            ).concerningLogin
-        }
+        setTimer(at: attemptDeadline) { self.slowCredentials(limit: "`connectTimeout`") }
         credentialsRequest = CredentialsRequest(provider, location: location, reactor: reactor) { result in
             switch result {
             case .success(let credentials):
@@ -189,12 +206,17 @@ final class Connector: LinkDelegate {
         }
     }
 
+    private func slowCredentials(limit: String) -> RedisError {
+        RedisError(.connectTimedOut, "The provider of credentials for \(label) took longer than \(limit).")
+            .concerningLogin
+    }
+
     private func findAddresses() {
         cancelTimer()
         hosts.addresses(of: url, until: attemptDeadline) { result in
             switch result {
             case .success(let addresses): self.race(addresses)
-            case .failure(let error): self.fail(error)
+            case .failure(let error): self.failToConnect(error)
             }
         }
     }
@@ -202,10 +224,12 @@ final class Connector: LinkDelegate {
     private func disconnect() {
         readyLink?.close()
         if case .connecting(let race) = state { race.cancel() }
-        abandonLookups()
+        abandonRequests()
     }
 
-    private func abandonLookups() {
+    private func abandonRequests() {
+        if case .checking(let link) = state { link?.close() }
+        membershipCheck.take()?.abandon()
         hosts.abandon()
         endpointRequest.take()?.abandon()
         reloadRequest.take()?.abandon()
@@ -218,15 +242,35 @@ final class Connector: LinkDelegate {
         state = .connecting(race)
         race.start { result in
             switch result {
-            case .success(let winner): self.becomeReady(winner.link, latency: winner.latency)
+            case .success(let winner): self.admit(winner)
+            case .failure(let error): self.failToConnect(error)
+            }
+        }
+    }
+
+    private func admit(_ winner: AddressRace.Winner) {
+        winner.link.handOver(to: self)
+        guard let membershipCheck else { return becomeReady(winner.link, latency: winner.latency) }
+        state = .checking(winner.link)
+        membershipCheck.admit { verdict in
+            switch verdict {
+            case .success: self.becomeReady(winner.link, latency: winner.latency)
             case .failure(let error): self.fail(error)
             }
         }
     }
 
+    /// Ends an attempt that has failed because of the server, and not because of a provider.
+    private func failToConnect(_ error: RedisError) {
+        endpoints.didFailToConnect(to: url.endpoint, with: error)
+        guard let membershipCheck else { return fail(error) }
+        state = .checking(nil)
+        membershipCheck.review(error, completion: fail)
+    }
+
     private func fail(_ error: RedisError) {
         cancelTimer()
-        abandonLookups()
+        abandonRequests()
         var error: RedisError = recording(error)
         if let caveat = endpoints.caveat { error = error.appending(caveat) }
         enterBackOff(after: error)
@@ -272,7 +316,8 @@ final class Connector: LinkDelegate {
     }
 
     private func becomeReady(_ link: Link, latency: Duration) {
-        link.handOver(to: self)
+        membershipCheck = nil
+        endpoints.didConnect(to: url.endpoint)
         generation += 1
         self.latency = latency
         lastFailure = nil
@@ -284,6 +329,7 @@ final class Connector: LinkDelegate {
     }
 
     func link(_ link: Link, didFail error: RedisError) {
+        if case .checking(let checked) = state, link === checked { return fail(error) }
         if link === readyLink { lose(error) }
     }
 

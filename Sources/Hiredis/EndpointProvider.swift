@@ -7,10 +7,18 @@ package protocol EndpointProvider: Sendable {
 
     /// Why the last answer may be out of date, as a sentence for the error of a failed connection.
     var caveat: String? { get }
+
+    /// Called when a new connection to the server is ready.
+    func didConnect(to endpoint: RedisURL.Endpoint)
+
+    /// Called when the server cannot be reached, or its handshake has failed.
+    func didFailToConnect(to endpoint: RedisURL.Endpoint, with error: RedisError)
 }
 
 extension EndpointProvider {
     package var caveat: String? { nil }
+    package func didConnect(to endpoint: RedisURL.Endpoint) {}
+    package func didFailToConnect(to endpoint: RedisURL.Endpoint, with error: RedisError) {}
 }
 
 /// A server that is always where its URL says.

@@ -34,6 +34,8 @@ package struct RedisConfiguration: Sendable {
     /// Supplies the server's address for each connection; `nil` uses the URL's. Connections with the same configuration
     /// share the provider.
     package var endpoints: (any EndpointProvider)?
+    /// Checks each new connection to an address that was learned from a Cluster.
+    package var membership: ClusterMembership?
     /// Finds a host's addresses; tests have their own.
     package var lookup: Resolver.Lookup = Resolver.systemLookup
     /// Shared by all copies of this configuration.

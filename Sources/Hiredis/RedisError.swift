@@ -107,6 +107,12 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
         return error
     }
 
+    /// This error, for a server that may not be the one that the client needs.
+    var asOutage: RedisError {
+        guard isPermanent else { return self }
+        return RedisError(.connectFailed, message, serverError: serverError)
+    }
+
     /// A copy of this error for a particular command, which may already have been sent.
     func told(sent: Bool) -> RedisError {
         var error: RedisError = self
@@ -164,7 +170,11 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
 
     /// The error for a server that has used up its time.
     static func silence(_ code: Code, of server: RedisURL, for time: Duration) -> RedisError {
+        RedisError(code, "\(server.label) did not answer within \(seconds(time)).")
+    }
+
+    static func seconds(_ time: Duration) -> String {
         let milliseconds: Double = max(time / .milliseconds(1), 0).rounded()
-        return RedisError(code, "\(server.label) did not answer within \(milliseconds / 1000) seconds.")
+        return "\(milliseconds / 1000) seconds"
     }
 }

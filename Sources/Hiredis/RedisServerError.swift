@@ -63,6 +63,9 @@ package struct RedisServerError: Error, Sendable, Equatable, CustomStringConvert
     /// Whether the server has reached `maxclients`.
     var isOfFullServer: Bool { message.hasPrefix("ERR max number of clients") }
 
+    /// Whether the server has refused a command of `CLUSTER`, because it is not part of one.
+    var isOfStandaloneServer: Bool { message.contains("cluster support disabled") }
+
     /// Whether the server is a replica, most likely a demoted master, which keeps its clients connected.
     package var isOfReplica: Bool { ["READONLY", "MASTERDOWN", "REDIRECT"].contains(code) }
 

@@ -7,6 +7,8 @@ struct ReplicationReport: Encodable, Sendable {
     let replicas: Int
     let neededConfirmations: Int
     let isPausePending: Bool
+    /// Why this may be the wrong master.
+    let doubt: String?
 
     enum CodingKeys: String, CodingKey {
         case master, term, replicas
@@ -14,7 +16,8 @@ struct ReplicationReport: Encodable, Sendable {
         case isPausePending = "pause_pending"
     }
 
-    init(_ replication: LockStatus.Replication, isPausePending: Bool) {
+    init(_ replication: LockStatus.Replication, isPausePending: Bool, doubt: String?) {
+        self.doubt = doubt
         self.isPausePending = isPausePending
         master = replication.master
         term = replication.term
@@ -36,6 +39,7 @@ struct ReplicationReport: Encodable, Sendable {
             table += " The first client that takes locks decides how long it lasts, so the tables assume that it has "
             table += "this command's --maximum-ttl."
         }
+        if let doubt { table += "\n\n\(doubt)" }
         guard replicas == 1, neededConfirmations == 1 else { return table }
         return table
             + "\n\nWith one replica, nothing is granted or renewed while either server is down, so add a second replica."
@@ -44,8 +48,9 @@ struct ReplicationReport: Encodable, Sendable {
     /// Explains why the master grants no locks, and what to do about it.
     func obstacle(pause: Int64?) -> String? {
         if lacksReplicas {
-            return
-                "\(master) has \(replicas) of \(neededConfirmations) needed replicas; start the replicas, or "
+            let fact: String = "\(master) has \(replicas) of \(neededConfirmations) needed replicas"
+            if let doubt { return "\(fact). \(doubt)" }
+            return "\(fact); start the replicas, or "
                 + "set --replicas 0 if this master never has any (it then pauses after each restart)"
         }
         guard let pause else { return nil }

@@ -1,4 +1,4 @@
-import RedisLocks
+@_spi(Redislock) import RedisLocks
 
 /// The output of `redislock status`, as text or JSON.
 package struct StatusReport: Encodable, Sendable {
@@ -88,7 +88,9 @@ package struct StatusReport: Encodable, Sendable {
         nodes = status.nodes.map { node in
             var entry = Node(node: node.node, state: "free", fence: node.fence)
             entry.quarantineMilliseconds = node.quarantine?.wholeMilliseconds
-            entry.replication = node.replication.map { ReplicationReport($0, isPausePending: node.isPausePending) }
+            entry.replication = node.replication.map {
+                ReplicationReport($0, isPausePending: node.isPausePending, doubt: node.masterDoubt)
+            }
             switch node.state {
             case .free: break
             case .held(let remaining):

@@ -4,6 +4,24 @@ import Testing
 
 @Suite("The remedies that redislock suggests", .timeLimit(.minutes(5)))
 struct RemedyTests {
+    @Test("While Sentinels disagree, no command advises fewer replicas", arguments: ["status", "acquire -n"])
+    func disagreement(command: String) async throws {
+        try await RedisTestGroup.with(.init(replicas: 0, sentinels: 1)) { stray in
+            try await RedisTestGroup.with(.init(replicas: 0, sentinels: 1)) { other in
+                let alone = try await Tool.ask("\(command) --key a", on: stray.url)
+                #expect(alone.status == 69 && alone.errors.contains("--replicas 0"), "\(alone)")
+                // The stray Sentinel has two of the three votes.
+                let hosts = "\(stray.sentinelAddresses),localhost:\(stray.sentinels[0].port),\(other.sentinelAddresses)"
+                try await waitUntil("the third Sentinel has responded in time") {
+                    let result = try await Tool.ask("\(command) --key a", on: "redis+sentinel://\(hosts)/locks")
+                    guard result.errors.contains("names \(other.master.address) (epoch 0)") else { return false }
+                    #expect(result.status == 69 && !result.errors.contains("--replicas"), "\(result)")
+                    return true
+                }
+            }
+        }
+    }
+
     @Test("A command that takes no lock does not decide how long a new master pauses")
     func bareCommands() async throws {
         try await RedisTestServer.with { server in

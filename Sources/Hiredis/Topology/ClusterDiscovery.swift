@@ -11,6 +11,8 @@ package final class ClusterDiscovery {
     package private(set) var wholeMap: SlotMap?
     /// Incremented when the slot owners in `wholeMap` change.
     package private(set) var version: Int = 0
+    /// The latest failure of a server since a map was last fetched. It explains a refresh that takes too long.
+    package private(set) var lastFailure: RedisError?
     /// Called when a fetched map has different slot owners from the previous one.
     package var onChange: (() -> Void)?
 
@@ -87,9 +89,26 @@ package final class ClusterDiscovery {
         let order = owner + (servers[first...] + servers[..<first]).filter { !owner.contains($0) }
         query = SlotMapQuery(
             order.filter { $0 != suspect } + order.filter { $0 == suspect }, patience: patience, timers: timers,
-            fetch: fetch
+            fetch: ask
         ) { self.fetched($0) }
     }
+
+    /// A learned address may have passed to any server, so only a seed can lead to another Cluster, or refuse us for good.
+    private func ask(_ server: RedisURL.Endpoint, completion: @escaping (Result<SlotMap, RedisError>) -> Void) {
+        let isSeed: Bool = seeds.contains(server)
+        fetch(server) { [self] response in
+            var result: Result<SlotMap, RedisError> = response
+            switch response {
+            case .success(let map) where !isSeed && isForeign(map): result = .failure(.foreignServer(at: server))
+            case .failure(let error) where !isSeed: result = .failure(error.asOutage)
+            case .success, .failure: break
+            }
+            if case .failure(let error) = result, query != nil { lastFailure = error }
+            completion(result)
+        }
+    }
+
+    func isForeign(_ other: SlotMap) -> Bool { map?.isForeign(to: other) ?? false }
 
     private func fetched(_ result: Result<SlotMap, RedisError>) {
         query = nil
@@ -97,6 +116,7 @@ package final class ClusterDiscovery {
         case .success(let fetched) where fetched.masters.isEmpty && fetched.hasUnknownMaster:
             finish(RedisError(.connectFailed, RedisURL.Endpoint.unknownAdvice))
         case .success(let fetched):
+            lastFailure = nil
             adopt(fetched)
             finish(nil)
         case .failure(let error): finish(error)

@@ -16,6 +16,7 @@ package final class RedisQuerier {
     package init(_ url: RedisURL, configuration: RedisConfiguration, reactor: Reactor) {
         var configuration = configuration
         configuration.provesLogin = false
+        configuration.membership = nil
         // Each slot of a Cluster may be a range of its own.
         configuration.limits.elements = HashSlot.count
         configuration.limits.totalElements = HashSlot.count * 32
@@ -73,6 +74,8 @@ package final class RedisQuerier {
             do throws(RedisError) {
                 completion(.success(try results.map { (result) throws(RedisError) in try result.get() }))
             } catch {
+                // An attempt to connect that is still under way knows what it is waiting for.
+                if error.code == .timedOut { connection.connector.expireAttempt() }
                 if failure == nil, error.code == .timedOut { failure = .silence(.timedOut, of: server, for: time) }
                 completion(.failure((failure ?? error).told(sent: false)))
             }

@@ -53,6 +53,11 @@ package actor RedisRouter {
         if let error = await findMaster(of: slot) { return commands.map { _ in .failure(error) } }
         var route = Route(master: discovery?.map?.master(of: slot), reader: reader)
         var results = await send(commands, by: route, until: deadline)
+        // The master has left the slot map while the commands waited for a connection.
+        if let master = discovery?.map?.master(of: slot), master != route.master, results.allSatisfy(Self.isUnsent) {
+            route.master = master
+            if reactor.now < deadline { results = await send(commands, by: route, until: deadline) }
+        }
         for _ in 0..<Redirection.limit {
             let redirected = results.indices.filter { Self.target(in: results[$0]) != nil }
             guard let discovery, let first = redirected.first else { break }
@@ -78,6 +83,11 @@ package actor RedisRouter {
         guard discovery?.map?.master(of: slot) == nil else { return nil }
         let map: SlotMap = discovery?.map ?? SlotMap()
         return failure ?? RedisError(.connectFailed, "A command cannot be sent: \(map.whyUnserved(slot))")
+    }
+
+    private static func isUnsent(_ result: Result<RedisValue, RedisError>) -> Bool {
+        guard case .failure(let error) = result else { return false }
+        return !error.mayHaveBeenExecuted && error.code != .cancelled
     }
 
     private static func target(in result: Result<RedisValue, RedisError>) -> (RedisURL.Endpoint, isAsked: Bool)? {
@@ -106,7 +116,16 @@ package actor RedisRouter {
             case .success, .failure: break
             }
         }
-        return results
+        guard !connections.isClosed else { return results }
+        return results.map { $0.mapError(Self.asLostIfClosed) }
+    }
+
+    /// The router closes its connections to former masters, which must not look like its own end.
+    private static func asLostIfClosed(_ error: RedisError) -> RedisError {
+        guard error.code == .closed else { return error }
+        return RedisError(
+            .connectionLost, "\(error.message) That server has left the Cluster's slot map.",
+            mayHaveBeenExecuted: error.mayHaveBeenExecuted)
     }
 
     /// Changes whenever commands for that key use a new connection.
@@ -132,6 +151,7 @@ package actor RedisRouter {
             discovery.onChange = { [weak self] in self?.assumeIsolated { $0.leaveFormerMasters() } }
             discovery.refresh()
             cluster = (discovery, querier)
+            connections.membership = ClusterMembership(discovery: discovery, querier: querier)
         }
         return cluster?.discovery
     }
@@ -151,6 +171,8 @@ package actor RedisRouter {
     package func subscribe(
         to channel: String, handler: @escaping @Sendable (RedisSubscriptionEvent) -> Void
     ) -> SubscriptionID? {
+        // The subscriber needs the check of membership, which comes with the discovery.
+        _ = discovery
         let subscriber: RedisSubscriber? = connections.subscriber { [weak self] in
             self?.assumeIsolated { $0.discovery?.map?.masters }
         }
@@ -167,7 +189,7 @@ package actor RedisRouter {
     package func close(timeout: Duration) async {
         connections.beginClosing()
         cluster?.discovery.close()
-        cluster?.querier.closeNow()
         await connections.finishClosing(by: reactor.now + timeout)
+        cluster?.querier.closeNow()
     }
 }

@@ -11,6 +11,8 @@ final class RouterConnections {
     }
 
     private(set) var isClosed: Bool = false
+    /// Set when the servers are known to be a Cluster.
+    var membership: ClusterMembership?
 
     private let reactor: Reactor
     private let url: RedisURL
@@ -33,8 +35,9 @@ final class RouterConnections {
         guard !isClosed else { throw RedisError(.closed, "The client was closed.") }
         if let known = clients[route] { return known.client }
         let address: RedisURL = route.master.map(url.at) ?? url
-        let client = try RedisClient(
-            url: address, configuration: following(sentinel), preamble: preamble, reactor: reactor)
+        var configuration: RedisConfiguration = following(sentinel)
+        if route.master != nil { configuration.membership = membership }
+        let client = try RedisClient(url: address, configuration: configuration, preamble: preamble, reactor: reactor)
         clientCount += 1
         clients[route] = (client, clientCount)
         return client
@@ -53,9 +56,11 @@ final class RouterConnections {
         guard !isClosed else { return nil }
         if let subscriber { return subscriber }
         let rotation = RotatingEndpoint { [seeds = url.seeds] in masters() ?? seeds }
+        var configuration: RedisConfiguration = following(sentinel ?? rotation)
+        configuration.membership = membership
         // The URL has been checked.
         subscriber = try? RedisSubscriber(
-            url: url, configuration: following(sentinel ?? rotation), reactor: reactor, preamble: .masterOnly)
+            url: url, configuration: configuration, reactor: reactor, preamble: .masterOnly)
         return subscriber
     }
 

@@ -4,25 +4,21 @@ import Reactor
 ///
 /// Guard: it is used on its Reactor only.
 package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
-    private typealias Master = SentinelPoll.Master
-
     /// One question to all Sentinels.
-    private final class Round {
-        var poll: SentinelPoll
+    private final class Question {
+        var round: SentinelArbiter.Round
         var timer: TimerID?
 
-        init(hostCount: Int) { poll = SentinelPoll(hostCount: hostCount) }
+        init(_ round: SentinelArbiter.Round) { self.round = round }
     }
 
     /// Called when another server has become the master.
     package var onSwitch: ((RedisError) -> Void)?
-    /// Set while no Sentinel answers, so that the client stays on the master that it knows.
-    package private(set) var caveat: String?
 
-    /// How long to wait for the other Sentinels after the first has answered. Later answers still count.
-    private static let grace: Duration = .milliseconds(50)
     /// The delay before a poll that no connection is waiting for.
     private static let interval: Duration = .milliseconds(100)
+    /// The delay between the polls that confirm one response. It varies, lest a balancer choose the same Sentinel each time.
+    private static let streakDelays: ClosedRange<Int> = 250...750
 
     private let url: RedisURL
     private let service: String
@@ -30,10 +26,12 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     private let reactor: Reactor
     private let querier: RedisQuerier
     private var subscriber: RedisSubscriber?
-    private var master: Master?
-    private var round: Round?
+    private var arbiter: SentinelArbiter
+    private var question: Question?
+    /// Set while no Sentinel answers, so that the client stays on the master that it knows.
+    private var outage: RedisError?
     private var waiting: [(Result<RedisURL.Endpoint, RedisError>) -> Void] = []
-    private var planned: TimerID?
+    private var planned: (timer: TimerID, time: Instant)?
     private var isClosed = false
 
     /// `nil` for a URL that names no Sentinels.
@@ -48,10 +46,26 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         self.configuration = configuration
         self.reactor = reactor
         querier = RedisQuerier(self.url, configuration: configuration, reactor: reactor)
+        arbiter = SentinelArbiter(hostCount: url.seeds.count)
     }
 
     /// Whether a Sentinel has named a master.
-    package var knowsMaster: Bool { master != nil }
+    package var knowsMaster: Bool { arbiter.master != nil }
+
+    /// Says which Sentinel names which master; `nil` while they agree.
+    package var disagreement: String? { arbiter.disagreement.sentence(about: service) }
+
+    /// Says why the present master may be the wrong one; `nil` if a majority has named it, and none another.
+    package var doubt: String? {
+        if let disagreement { return disagreement }
+        return arbiter.isConfirmed ? nil : "No majority of the URL's Sentinels has named this master."
+    }
+
+    package var caveat: String? {
+        // Without a master, the error itself shows the disagreement.
+        guard knowsMaster else { return nil }
+        return outage.map { "It may no longer be the master. \($0)" } ?? disagreement
+    }
 
     package func endpoint(completion: @escaping (Result<RedisURL.Endpoint, RedisError>) -> Void) {
         guard !isClosed else { return completion(.failure(RedisError(.closed, "The client is closed."))) }
@@ -59,99 +73,118 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         ask()
     }
 
-    /// Polls the Sentinels again soon, because there are signs that the master has been replaced.
-    package func refresh() {
-        guard !isClosed, planned == nil else { return }
-        planned = reactor.schedule(at: reactor.now + Self.interval) {
-            self.planned = nil
-            self.askAfresh()
-        }
+    package func didConnect(to endpoint: RedisURL.Endpoint) { arbiter.connected(to: endpoint) }
+
+    package func didFailToConnect(to endpoint: RedisURL.Endpoint, with error: RedisError) {
+        arbiter.failedToConnect(to: endpoint, wasCut: error.code == .connectionLost)
     }
+
+    /// Polls the Sentinels again soon, because too few replicas follow the master.
+    package func masterLacksReplicas() {
+        arbiter.masterLacksReplicas()
+        refresh()
+    }
+
+    /// Polls the Sentinels again soon, because there are signs that the master has been replaced.
+    package func refresh() { planPoll(after: Self.interval) }
 
     package func closeNow() {
         isClosed = true
         onSwitch = nil
         waiting = []
-        for case let timer? in [planned.take(), round.take()?.timer] { reactor.cancel(timer) }
+        for case let timer? in [planned.take()?.timer, question.take()?.timer] { reactor.cancel(timer) }
         subscriber.take()?.closeNow()
         querier.closeNow()
     }
 
     // MARK: Asking
 
+    private func planPoll(after delay: Duration) {
+        guard !isClosed else { return }
+        let time: Instant = reactor.now + delay
+        if let planned {
+            guard time < planned.time else { return }
+            reactor.cancel(planned.timer)
+        }
+        let timer: TimerID = reactor.schedule(at: time) {
+            self.planned = nil
+            self.askAfresh()
+        }
+        planned = (timer, time)
+    }
+
     /// A poll that is under way may have been answered before the change that we look for.
     private func askAfresh() {
-        if round == nil { ask() } else { refresh() }
+        if question == nil { ask() } else { refresh() }
     }
 
     private func ask() {
-        guard round == nil, !isClosed else { return }
-        let round = Round(hostCount: url.seeds.count)
-        self.round = round
+        guard question == nil, !isClosed else { return }
+        let question = Question(arbiter.beginRound())
+        self.question = question
         let deadline: Instant = reactor.now + querier.timeout
         for (host, seed) in url.seeds.enumerated() {
             querier.findAddresses(of: seed, until: deadline) { [self] result in
                 switch result {
                 case .success(let sentinels):
-                    round.poll.expect(sentinels.count, from: host)
-                    for sentinel in sentinels { ask(sentinel, of: host, in: round, until: deadline) }
+                    question.round.poll.expect(sentinels.count, from: host)
+                    for sentinel in sentinels { ask(sentinel, of: host, question, until: deadline) }
                 case .failure(let error):
-                    round.poll.record(.failure(error), from: host)
-                    answered(round)
+                    question.round.poll.record(.failure(error), from: host, at: reactor.now)
+                    answered(question)
                 }
             }
         }
     }
 
-    private func ask(_ sentinel: RedisURL, of host: Int, in round: Round, until deadline: Instant) {
+    private func ask(_ sentinel: RedisURL, of host: Int, _ question: Question, until deadline: Instant) {
         // Near the end of a failover, only the second command reports the promoted server.
         let commands = ["MASTER", "GET-MASTER-ADDR-BY-NAME"].map { RedisCommand("SENTINEL", $0, service) }
         querier.ask(sentinel, commands, until: deadline) { [self] result in
             guard !isClosed else { return }
             let label: String = sentinel.label
             let response = result.flatMap { read($0, from: label) }.mapError { Self.explained($0, of: label) }
-            round.poll.record(response, from: host, isIPv6: sentinel.address?.contains(":") == true)
-            answered(round)
+            let isIPv6: Bool = sentinel.address?.contains(":") == true
+            question.round.poll.record(response, from: host, isIPv6: isIPv6, at: reactor.now)
+            answered(question)
         }
     }
 
-    private func answered(_ round: Round) {
-        if round !== self.round || round.poll.isComplete { return decide(round) }
-        guard round.timer == nil, round.poll.latest != nil else { return }
-        round.timer = reactor.schedule(at: reactor.now + Self.grace) {
-            round.timer = nil
-            if let epoch = self.master?.epoch, round.poll.isTooEarly(toLower: epoch) { return }
-            self.decide(round)
+    private func answered(_ question: Question) {
+        if let timer = question.timer.take() { reactor.cancel(timer) }
+        if question !== self.question || question.round.poll.isComplete { return judge(question) }
+        guard let deadline = arbiter.deadline(of: question.round.poll) else { return }
+        question.timer = reactor.schedule(at: deadline) {
+            question.timer = nil
+            self.judge(question)
         }
     }
 
-    private func decide(_ round: Round) {
-        let poll: SentinelPoll = round.poll
-        let isLate = round !== self.round
-        if let latest = poll.latest {
-            // A majority may lower the epoch, which restarts when Sentinels are set up again. An outdated minority must
-            // not lead us back to an old master.
-            let isAgreed = !isLate && poll.hasMajority
-            if isAgreed || latest.epoch > master?.epoch ?? -1 { follow(latest) }
-            listen()
-        }
-        guard !isLate else { return }
-        if let timer = round.timer { reactor.cancel(timer) }
-        self.round = nil
+    private func judge(_ question: Question) {
+        let poll: SentinelPoll = question.round.poll
+        for action in arbiter.judge(question.round, at: reactor.now) { perform(action) }
+        if !poll.reports.isEmpty { listen() }
+        guard question === self.question else { return }
+        self.question = nil
+        outage = poll.reports.isEmpty ? failure(of: poll) : nil
         let completions = waiting
         waiting = []
-        let isGuess: Bool = master != nil && poll.latest == nil
-        caveat = isGuess ? "It may no longer be the master. \(failure(of: poll))" : nil
         // Without Sentinels the last master is the best guess: the handshake checks its role.
-        let result = master.map { Result.success($0.endpoint) } ?? .failure(failure(of: poll))
+        let result = arbiter.master.map { Result.success($0.endpoint) } ?? .failure(outage ?? tie)
         for completion in completions { completion(result) }
     }
 
-    private func follow(_ next: Master) {
-        let before = master?.endpoint
-        master = next
-        guard let before, before != next.endpoint else { return }
-        onSwitch?(RedisError(.connectionLost, "The master of \(service) is \(url.at(next.endpoint).location) now."))
+    private func perform(_ action: SentinelArbiter.Action) {
+        switch action {
+        case .reconnect:
+            guard let master = arbiter.master?.endpoint else { return }
+            onSwitch?(RedisError(.connectionLost, "The master of \(service) is \(master.location) now."))
+        case .pollAgain: planPoll(after: .milliseconds(Int.random(in: Self.streakDelays)))
+        }
+    }
+
+    private var tie: RedisError {
+        RedisError(.connectFailed, disagreement ?? "The Sentinels disagree about the master of \(service).")
     }
 
     private func failure(of poll: SentinelPoll) -> RedisError {
@@ -173,7 +206,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
         )
     }
 
-    private func read(_ replies: [RedisValue], from sentinel: String) -> Result<Master, RedisError> {
+    private func read(_ replies: [RedisValue], from sentinel: String) -> Result<SentinelReport, RedisError> {
         if let error = replies.lazy.compactMap(\.serverError).first {
             guard error.message.contains("No such master") else {
                 return .failure(.refusal(of: "SENTINEL", by: sentinel, error))
@@ -181,13 +214,10 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
             return .failure(
                 RedisError(.refused, "\(sentinel) watches no such service; SENTINEL MASTERS lists the valid names."))
         }
-        let fields = (replies[0].array ?? []).map(\.string)
-        let address = (replies[1].array ?? []).map(\.string)
-        let place = stride(from: 0, to: fields.count - 1, by: 2).first { fields[$0] == "config-epoch" }
-        guard let epoch = place.flatMap({ fields[$0 + 1] }).flatMap({ Int64($0) }), address.count == 2,
-            let host = address[0], let endpoint = RedisURL.Endpoint(host: host, port: address[1].flatMap { Int($0) })
-        else { return .failure(RedisError(.protocolViolation, "\(sentinel) answered SENTINEL with no master.")) }
-        return .success(Master(endpoint: endpoint, epoch: max(epoch, 0)))
+        guard let report = SentinelReport(state: replies[0], address: replies[1], from: sentinel) else {
+            return .failure(RedisError(.protocolViolation, "\(sentinel) answered SENTINEL with no master."))
+        }
+        return .success(report)
     }
 
     // MARK: Listening

@@ -1,26 +1,48 @@
+import Reactor
+
 /// Counts the responses to one question to all Sentinels.
 ///
 /// Each host of the URL has one vote, however many addresses it has. Otherwise the majority would change with the name
 /// service's response, and a Sentinel with two addresses would vote twice.
 struct SentinelPoll {
-    struct Master: Equatable {
-        let endpoint: RedisURL.Endpoint
-        /// Grows with each failover.
-        let epoch: Int64
+    /// The responses of a host's IPv4 or IPv6 addresses. Both lead to the same Sentinels, which often listen on only one.
+    private struct Family {
+        var reports: [SentinelReport] = []
+        var refusals: Int = 0
+        var outages: Int = 0
+
+        var isRefused: Bool { refusals > 0 && outages == 0 }
     }
 
     private struct Host {
         /// Until the host's addresses are known, this stands for its lookup.
         var unanswered: Int = 1
-        var hasVoted: Bool = false
         var hasRefusedLogin: Bool = false
-        /// Whether all failures were permanent, for the IPv6 addresses (`true`) and for the others.
-        var isRefusedByFamily: [Bool: Bool] = [:]
+        var ipv4 = Family()
+        var ipv6 = Family()
+
+        var reports: [SentinelReport] { ipv4.reports + ipv6.reports }
+
+        func vote(keeping present: SentinelReport?) -> SentinelReport? {
+            reports.map(\.epoch).max().flatMap { reports.plurality(in: $0, keeping: present) }
+        }
+
+        /// Whether the host votes for that master, and its remaining addresses cannot change that.
+        func backs(_ winner: SentinelReport, against present: SentinelReport?) -> Bool {
+            guard vote(keeping: present)?.namesSameMaster(as: winner) == true else { return false }
+            guard unanswered > 0 else { return true }
+            // A single further address may report the epoch that the client knows.
+            if let present, winner.epoch < present.epoch { return false }
+            return reports.count(where: winner.namesSameMaster) * 2 > reports.count + unanswered
+        }
+
+        func sentinelCount(naming master: SentinelReport) -> Int {
+            max(ipv4.reports.count(where: master.namesSameMaster), ipv6.reports.count(where: master.namesSameMaster))
+        }
     }
 
-    /// The master after the latest failover that any Sentinel has reported.
-    private(set) var latest: Master?
     private(set) var failures: [RedisError] = []
+    private(set) var firstReportTime: Instant?
     private var hosts: [Host]
 
     init(hostCount: Int) {
@@ -32,32 +54,52 @@ struct SentinelPoll {
     }
 
     /// Records the response of one address, or the failure of the host's lookup.
-    mutating func record(_ response: Result<Master, RedisError>, from host: Int, isIPv6: Bool = false) {
+    mutating func record(
+        _ response: Result<SentinelReport, RedisError>, from host: Int, isIPv6: Bool = false, at now: Instant
+    ) {
+        let family: WritableKeyPath<Host, Family> = isIPv6 ? \.ipv6 : \.ipv4
         hosts[host].unanswered -= 1
         switch response {
-        case .success(let master):
-            hosts[host].hasVoted = true
-            if master.epoch > latest?.epoch ?? -1 { latest = master }
+        case .success(let report):
+            firstReportTime = firstReportTime ?? now
+            hosts[host][keyPath: family].reports.append(report)
+        case .failure(let error) where error.isPermanent:
+            failures.append(error)
+            hosts[host][keyPath: family].refusals += 1
+            if error.concernsLogin || error.code == .authenticationFailed { hosts[host].hasRefusedLogin = true }
         case .failure(let error):
             failures.append(error)
-            let concernsLogin: Bool = error.concernsLogin || error.code == .authenticationFailed
-            if error.isPermanent, concernsLogin { hosts[host].hasRefusedLogin = true }
-            let wasRefused: Bool = hosts[host].isRefusedByFamily[isIPv6] ?? true
-            hosts[host].isRefusedByFamily[isIPv6] = wasRefused && error.isPermanent
+            hosts[host][keyPath: family].outages += 1
         }
     }
 
+    var reports: [SentinelReport] { hosts.flatMap(\.reports) }
+
     var isComplete: Bool { hosts.allSatisfy { $0.unanswered == 0 } }
 
-    var hasMajority: Bool { hosts.count(where: \.hasVoted) > hosts.count / 2 }
-
-    /// Whether a majority would lower the epoch, although another address of a voting host may still report a later one.
-    func isTooEarly(toLower epoch: Int64) -> Bool {
-        guard hasMajority, let latest, latest.epoch < epoch else { return false }
-        return hosts.contains { $0.hasVoted && $0.unanswered > 0 }
+    /// Whether all hosts refuse permanently. An unreachable Sentinel may know the service, but one name has one login.
+    var isRefused: Bool {
+        hosts.allSatisfy { $0.hasRefusedLogin || $0.ipv4.isRefused || $0.ipv6.isRefused }
     }
 
-    /// Whether all hosts refuse permanently. An unreachable Sentinel may know the service, but one name has one login.
-    /// A name's IPv4 and IPv6 addresses lead to the same Sentinels, which often listen on only one family.
-    var isRefused: Bool { hosts.allSatisfy { $0.hasRefusedLogin || $0.isRefusedByFamily.values.contains(true) } }
+    /// The master of the latest epoch that most hosts name. It is `nil` without a report, and for a tie that nothing breaks.
+    func winner(keeping present: SentinelReport?) -> SentinelReport? {
+        guard let epoch = reports.map(\.epoch).max() else { return nil }
+        return hosts.compactMap { $0.vote(keeping: present) }.plurality(in: epoch, keeping: present)
+    }
+
+    func hasMajority(for winner: SentinelReport, against present: SentinelReport?) -> Bool {
+        hosts.count { $0.backs(winner, against: present) } > hosts.count / 2
+    }
+
+    /// Whether the missing responses could change the choice of a client without a master, even without a later epoch.
+    var isUndecided: Bool {
+        guard let winner = winner(keeping: nil) else { return true }
+        let voters: Int = hosts.count { $0.unanswered > 0 || !$0.reports.isEmpty }
+        return hosts.count { $0.backs(winner, against: nil) } <= voters / 2
+    }
+
+    func sentinelCount(naming master: SentinelReport) -> Int {
+        hosts.reduce(0) { $0 + $1.sentinelCount(naming: master) }
+    }
 }

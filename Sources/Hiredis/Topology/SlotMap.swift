@@ -5,8 +5,12 @@ package struct SlotMap: Sendable, Equatable {
     package private(set) var replicas: [RedisURL.Endpoint] = []
     /// Whether a master was left out because its address is unknown.
     package private(set) var hasUnknownMaster = false
+    /// The ids of all masters and replicas. A proxy may report none.
+    private(set) var serverIDs: Set<String> = []
     /// Each slot's index into `masters`; -1 for a slot that nobody serves.
     private var owners = [Int16](repeating: -1, count: HashSlot.count)
+
+    static let command = RedisCommand("CLUSTER", "SLOTS")
 
     package init() {}
 
@@ -18,6 +22,7 @@ package struct SlotMap: Sendable, Equatable {
             guard let row = row.array, row.count >= 3, let first = row[0].integer, let last = row[1].integer,
                 first >= 0, first <= last, last < HashSlot.count
             else { return nil }
+            serverIDs.formUnion(row.dropFirst(2).compactMap(Self.serverID))
             let servers = row.dropFirst(2).map { Self.server($0)?.relative(to: sender) }
             if servers[0]?.isUnknown == true { hasUnknownMaster = true }
             // A master that has failed may have no address left.
@@ -33,6 +38,16 @@ package struct SlotMap: Sendable, Equatable {
     private static func server(_ value: RedisValue) -> RedisURL.Endpoint? {
         guard let fields = value.array, fields.count >= 2 else { return nil }
         return RedisURL.Endpoint(host: fields[0].string ?? "", port: fields[1].integer.flatMap { Int(exactly: $0) })
+    }
+
+    private static func serverID(_ value: RedisValue) -> String? {
+        guard let id = value.array?.dropFirst(2).first?.string, !id.isEmpty else { return nil }
+        return id
+    }
+
+    /// Whether the two maps certainly describe different Clusters.
+    func isForeign(to other: SlotMap) -> Bool {
+        !serverIDs.isEmpty && !other.serverIDs.isEmpty && serverIDs.isDisjoint(with: other.serverIDs)
     }
 
     package func master(of slot: Int) -> RedisURL.Endpoint? {

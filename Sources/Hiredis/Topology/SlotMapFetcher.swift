@@ -35,7 +35,7 @@ final class SlotMapFetcher {
     private func ask(
         _ server: RedisURL, until deadline: Instant, completion: @escaping (Result<SlotMap, RedisError>) -> Void
     ) {
-        querier.ask(server, [RedisCommand("CLUSTER", "SLOTS")], until: deadline) { result in
+        querier.ask(server, [SlotMap.command], until: deadline) { result in
             completion(result.flatMap { Self.map(in: $0[0], from: server) })
         }
     }
@@ -45,7 +45,7 @@ final class SlotMapFetcher {
             let nonsense = RedisError(.protocolViolation, "\(server.label) answered CLUSTER SLOTS with no slots.")
             return SlotMap(reply, from: server.endpoint).map(Result.success) ?? .failure(nonsense)
         }
-        guard error.message.contains("cluster support disabled") else {
+        guard error.isOfStandaloneServer else {
             return .failure(.refusal(of: "CLUSTER SLOTS", by: server.label, error))
         }
         return .failure(

@@ -44,6 +44,9 @@ public struct LockStatus: Sendable, Hashable {
         ///
         /// ``quarantine`` is then only an estimate from this client's settings.
         public internal(set) var isPausePending: Bool = false
+        /// Why the master may be the wrong one, or `nil` if the Sentinels give no such sign.
+        @_spi(Redislock)
+        public internal(set) var masterDoubt: String?
         /// The master, its term and its replicas, or `nil` if the failover guard is off or the node could not be read.
         public let replication: Replication?
         /// The lock's queue at this node, or `nil` if the lock is free, has no queue, or its queue could not be read.

@@ -207,6 +207,7 @@ extension LockStatus.Node {
                 fence: inspection.fence, quarantine: pauses.compactMap(\.self).filter { $0 > .zero }.max(),
                 replication: inspection.guardStatus?.replication)
             isPausePending = inspection.guardStatus?.isPausePending == true
+            masterDoubt = inspection.guardStatus?.doubt
         case .reply:
             self.init(node: label, state: .unknown("sent an unexpected reply"), fence: nil)
         case .failure(let failure):

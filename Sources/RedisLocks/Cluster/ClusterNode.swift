@@ -8,7 +8,7 @@ package final class ClusterNode: LockNode {
 
     package let label: String
     package let isDurable: Bool
-    /// Called when the node is closed.
+    /// Called when all shards are closed. Until then, their last requests may need a new connection.
     var onClose: () -> Void = {}
 
     let shards: Shards
@@ -190,8 +190,10 @@ package final class ClusterNode: LockNode {
     }
 
     package func close(deadline: Instant, completion: @escaping () -> Void) {
-        shards.close(deadline: deadline, completion: completion)
-        onClose()
+        shards.close(deadline: deadline) { [onClose] in
+            onClose()
+            completion()
+        }
     }
 }
 

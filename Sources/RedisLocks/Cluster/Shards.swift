@@ -73,16 +73,20 @@ final class Shards {
 
     /// Refreshes the slot map, and calls `completion` by `deadline` with the failure, or with `nil` on success.
     func refresh(by deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
-        let answer = timers.once(by: deadline, or: NodeFailure(.notApplied, .timedOut), completion)
+        let timeout = NodeFailure(.notApplied, .timedOut)
+        let answer = timers.once(by: deadline, or: timeout) { [discovery] (failure: NodeFailure?) in
+            guard failure == timeout, let cause = discovery.lastFailure else { return completion(failure) }
+            completion(Self.outage(cause))
+        }
         discovery.refresh { [timers] error in
-            let failure = error.map {
-                $0.isPermanent
-                    ? NodeFailure(.permanent, .refused($0.message))
-                    : NodeFailure(.notApplied, .unreachable($0.message, NodeOutcome.Cause($0)))
-            }
+            let failure = error.map { $0.isPermanent ? NodeFailure(.permanent, .refused($0.message)) : Self.outage($0) }
             guard self.isClosed else { return answer(failure) }
             _ = timers.schedule(at: timers.now) { answer(failure) }
         }
+    }
+
+    private static func outage(_ error: RedisError) -> NodeFailure {
+        NodeFailure(.notApplied, .unreachable(error.message, NodeOutcome.Cause(error)))
     }
 
     private func observe(_ node: any MasterNode, at address: RedisURL.Endpoint?) {

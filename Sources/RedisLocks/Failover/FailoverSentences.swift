@@ -22,6 +22,7 @@ extension GuardStatus {
     /// Warns about having only one replica: a client cannot tell a lone new master from an old one that is cut off.
     var caveat: String? {
         guard replication.replicas == 1, replication.neededConfirmations == 1 else { return nil }
+        if let doubt { return "\(replication.master) has one replica. \(doubt)" }
         return
             "\(replication.master) has one replica, so nothing is granted or renewed while either server is away; add a "
             + "second, or set `failoverGuard = .unsafePauseOnly`, which lets a master that is cut off grant beside its "
@@ -30,9 +31,12 @@ extension GuardStatus {
 
     private func shortage(_ confirmed: Int) -> String {
         let needed = replication.neededConfirmations
-        return
+        let fact: String =
             "the failover guard needs \(needed) \(needed == 1 ? "replica" : "replicas") of \(master) to "
-            + "confirm, and \(confirmed) did; bring replicas up (with two, any one server may fail). If this "
+            + "confirm, and \(confirmed) did"
+        if let doubt { return "\(fact). \(doubt)" }
+        return
+            "\(fact); bring replicas up (with two, any one server may fail). If this "
             + "master never has a replica, set `failoverGuard = .on(replicas: 0)`; it then grants nothing for "
             + "\(fullPause.inSeconds) after each restart."
     }

@@ -23,6 +23,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
     }
 
     var silence: NodeOutcome { node.silence }
+    var doubt: String? { node.sentinel?.doubt }
     var connectionNumber: UInt64 { node.connection.generation }
 
     func suspect() { node.lookForSuccessor() }

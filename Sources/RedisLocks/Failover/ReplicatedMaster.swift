@@ -12,6 +12,9 @@ package protocol ReplicatedMaster: AnyObject {
     /// The outcome to report when the master does not answer in time.
     var silence: NodeOutcome { get }
 
+    /// Why this server may not be the master that the other clients use; `nil` if there is no such sign.
+    var doubt: String? { get }
+
     /// `WAIT`: how many replicas have all that was written on this connection before.
     func waitForReplicas(_ count: Int, timeout: Duration, completion: @escaping (Result<Int, NodeFailure>) -> Void)
 
@@ -33,6 +36,7 @@ package protocol ReplicatedMaster: AnyObject {
 
 extension ReplicatedMaster {
     package var silence: NodeOutcome { .timedOut }
+    package var doubt: String? { nil }
 }
 
 /// The time from a master's promotion or start until its end.
@@ -119,6 +123,8 @@ package struct GuardStatus: Sendable, Equatable {
     /// Whether the term has no record, and this client leaves that to others.
     var isPausePending: Bool = false
     var initAdvice: InitAdvice = InitAdvice()
+    /// While this is set, no message advises fewer replicas: that would let a wrong master grant locks.
+    var doubt: String?
 
     var lacksReplicas: Bool { replication.replicas < replication.neededConfirmations }
 }

@@ -32,7 +32,11 @@ final class TermKeeper {
         machine = TermStateMachine(rules, at: timers.now)
     }
 
-    var status: GuardStatus? { machine.status }
+    var status: GuardStatus? {
+        var status: GuardStatus? = machine.status
+        status?.doubt = master.doubt
+        return status
+    }
 
     /// Calls `completion` at once if the term is known, otherwise by `deadline`.
     func withTerm(by deadline: Instant, _ completion: @escaping Completion) {
@@ -82,7 +86,9 @@ final class TermKeeper {
             }.run()
         case .inquireAfter(let delay):
             if !isClosed { timer = timers.schedule(at: timers.now + delay) { self.inquire() } }
-        case .report(let status): onStatus(status)
+        case .report(var status):
+            status.doubt = master.doubt
+            onStatus(status)
         }
     }
 

@@ -86,14 +86,17 @@ struct NodeFactory: Sendable {
         let url = identity.url
         let querier = RedisQuerier(url, configuration: connection, reactor: reactor)
         let discovery = ClusterDiscovery(url, querier: querier, reactor: reactor)
+        var shardFactory: NodeFactory = self
+        shardFactory.connection.membership = ClusterMembership(discovery: discovery, querier: querier)
         let node = ClusterNode(
             label: "\(url)", isDurable: identity.isDurable, onlySlot: keyspace.prefix.slot,
             seed: url.topology == .server ? master(identity, on: reactor) : nil, discovery: discovery, timers: reactor
-        ) { address in
+        ) { [shardFactory] address in
             var shard = identity
             shard.url = url.at(address)
             shard.isShard = true
-            return master(shard, as: TermsKeyLocator.Shard(address: address, discovery: discovery), on: reactor)
+            let place = TermsKeyLocator.Shard(address: address, discovery: discovery)
+            return shardFactory.master(shard, as: place, on: reactor)
         }
         node.onClose = querier.closeNow
         return node

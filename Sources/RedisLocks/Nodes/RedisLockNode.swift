@@ -16,7 +16,7 @@ final class RedisLockNode: MasterNode {
     private(set) var isCluster: Bool?
     /// Queries this server's replicas.
     let querier: RedisQuerier
-    private let sentinel: SentinelDiscovery?
+    let sentinel: SentinelDiscovery?
     private let identity: NodeIdentity
     private let isGuarded: Bool
     let reactor: Reactor
@@ -234,7 +234,7 @@ final class RedisLockNode: MasterNode {
 
     /// The server may have been replaced without knowing it: a master that is cut off never says `READONLY`.
     func lookForSuccessor() {
-        if let sentinel { return sentinel.refresh() }
+        if let sentinel { return sentinel.masterLacksReplicas() }
         // A shard's successor is found in the slot map. Any other node's address may lead to the new master by now.
         guard !identity.isShard, reactor.now - readySince >= Self.successorInterval else { return }
         let reason = RedisError(.connectionLost, "The replicas of \(connection.location) did not confirm.")
@@ -391,6 +391,9 @@ final class RedisLockNode: MasterNode {
     /// What to report of a request that got no answer. "No answer in time" would hide that there is no connection, and why.
     var silence: NodeOutcome {
         if let outage = history.outage { return .unreachable(withAnnouncer(outage.message), NodeOutcome.Cause(outage)) }
+        if let disagreement = sentinel?.disagreement {
+            return .unreachable("\(connection.location) does not answer. \(disagreement)")
+        }
         return announcer == nil ? .timedOut : .unreachable(withAnnouncer("\(connection.location) does not answer."))
     }
 
@@ -398,7 +401,8 @@ final class RedisLockNode: MasterNode {
     private var announcer: Announcer? {
         guard connection.location != history.lastReached else { return nil }
         if identity.isShard { return .cluster }
-        return sentinel?.knowsMaster == true ? .sentinels : nil
+        guard let sentinel, sentinel.knowsMaster, sentinel.disagreement == nil else { return nil }
+        return .sentinels
     }
 
     private func withAnnouncer(_ reason: String) -> String {

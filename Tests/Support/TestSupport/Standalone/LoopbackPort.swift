@@ -30,10 +30,17 @@ package enum LoopbackPort {
 
     /// A socket that listens on 127.0.0.`host`. macOS has only the host 1.
     static func listen(host: UInt8, port: UInt16) throws(TestSupportError) -> CInt {
-        guard let socket = try openSocket(POSIX.streamSocket, at: port, host: host, by: bind) else {
+        guard let socket = try openSocket(POSIX.streamSocket, at: port, host: host, by: rebind) else {
             throw .system("bind")
         }
         return try listen(on: socket)
+    }
+
+    /// Also takes the port of a killed server, whose connections still linger.
+    private static func rebind(_ socket: CInt, _ address: UnsafePointer<sockaddr>?, _ size: socklen_t) -> CInt {
+        var on: CInt = 1
+        setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<CInt>.size))
+        return bind(socket, address, size)
     }
 
     private static func listen(on socket: CInt) throws(TestSupportError) -> CInt {

@@ -108,8 +108,10 @@ let package = Package(
             exclude: ["SQL"]
         ),
         // libpq.pc requires libssl. Without pkg-config, SwiftPM looks for that only in the formulae that are named here.
+        // It finds libpq 18 only with pkgconf.
         .systemLibrary(
-            name: "CLibPQ", pkgConfig: onMac("libpq"), providers: [.apt(["libpq-dev"]), .brew(["libpq", "openssl"])]),
+            name: "CLibPQ", pkgConfig: onMac("libpq"),
+            providers: [.apt(["libpq-dev"]), .brew(["libpq", "openssl", "pkgconf"])]),
         .target(
             name: "ReservationsPostgreSQL",
             dependencies: [

@@ -220,7 +220,7 @@ require_packages() {
                 # Homebrew's formula is keg-only, so its header is not linked into the prefix.
                 [[ -f /opt/homebrew/opt/libpq/include/libpq-fe.h || -f /usr/local/opt/libpq/include/libpq-fe.h ]] && continue
                 missing+=(libpq-dev)
-                formulae+=(libpq)
+                formulae+=(libpq pkgconf)
                 ;;
             postgresql)
                 # The tests pause the server's sessions with pkill, which macOS always has.

@@ -53,7 +53,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: brew install hiredis libpq openssl pgbouncer postgresql redis
+      - run: brew install hiredis libpq openssl pgbouncer pkgconf postgresql redis
       - run: ./scripts/demo locks
       - run: ./scripts/test
       - name: Link and run the README's program

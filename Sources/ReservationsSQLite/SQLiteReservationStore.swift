@@ -66,7 +66,8 @@ public final class SQLiteReservationStore: ReservationStore, DatedStore, Service
         public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
         /// The clock that sets the store's timestamps and decides when holds expire. The default is the system's clock.
         ///
-        /// The store reads it once for each read or write, so all rows of one write get the same time.
+        /// The store reads it once for each read or write, so all rows of one write get the same time. The service also reads
+        /// it, for a payment's `retryAfter` and a consumer's lag.
         public var now: @Sendable () -> Date = { Date() }
         /// The file's largest size: for tests of what happens when it is full.
         package var maximumPages: Int?

@@ -104,8 +104,10 @@ struct RunCommand: Operation {
 
             RUNNING A COMMAND AS ANOTHER USER
               redislock cannot terminate a command that sudo runs as root. Write
-              "sudo -E redislock run -- ...", not "redislock run -- sudo ...". The option
-              -E keeps your REDISLOCK_ variables.
+              "sudo redislock run -- ...", not "redislock run -- sudo ...". sudo drops
+              your REDISLOCK_ variables, and some versions do so even with -E. Give those
+              settings as flags, or name each variable, as in
+              "sudo --preserve-env=REDISLOCK_NODES,REDISLOCK_KEY_PREFIX redislock run".
             """
     )
 

@@ -218,7 +218,8 @@ require_packages() {
             libpq)
                 [[ -f /usr/include/postgresql/libpq-fe.h || -f /usr/include/libpq-fe.h || -f /usr/local/include/libpq-fe.h ]] && continue
                 # Homebrew's formula is keg-only, so its header is not linked into the prefix.
-                [[ -f /opt/homebrew/opt/libpq/include/libpq-fe.h || -f /usr/local/opt/libpq/include/libpq-fe.h ]] && continue
+                [[ -f /opt/homebrew/opt/libpq/include/libpq-fe.h || -f /usr/local/opt/libpq/include/libpq-fe.h ]] &&
+                    command -v pkg-config >/dev/null && continue
                 missing+=(libpq-dev)
                 formulae+=(libpq pkgconf)
                 ;;

@@ -296,7 +296,9 @@ final class Link: ReadinessHandler {
     private func endedTooEarly() {
         let remedy: String =
             "Redis also does that when it has too many clients, so check its log and its `maxclients`."
-        fail(RedisError(.connectFailed, "\(label) ended the connection during the TLS handshake. \(remedy)"))
+        var error = RedisError(.connectFailed, "\(label) ended the connection during the TLS handshake. \(remedy)")
+        error.isCut = true
+        fail(error)
     }
 
     /// Like `redis_locks_flush`. Encrypts in chunks, because OpenSSL's buffer stays as large as the largest write.

@@ -44,6 +44,8 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
     private(set) var concernsLogin: Bool
     /// Whether a login that has worked before is refused.
     package private(set) var isLoginOutage: Bool = false
+    /// Whether the server had accepted the connection, which then ended.
+    var isCut: Bool
 
     package init(
         _ code: Code,
@@ -55,6 +57,7 @@ package struct RedisError: Error, Sendable, Equatable, CustomStringConvertible {
         self.code = code
         self.message = message
         gist = message
+        isCut = code == .connectionLost
         self.serverError = serverError
         self.mayHaveBeenExecuted = mayHaveBeenExecuted
         self.isPermanent = isPermanent ?? Self.permanentCodes.contains(code)

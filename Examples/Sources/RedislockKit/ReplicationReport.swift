@@ -48,10 +48,10 @@ struct ReplicationReport: Encodable, Sendable {
     /// Explains why the master grants no locks, and what to do about it.
     func obstacle(pause: Int64?) -> String? {
         if lacksReplicas {
-            let fact: String = "\(master) has \(replicas) of \(neededConfirmations) needed replicas"
+            let fact: String = "\(master) has \(replicas) of \(neededConfirmations) needed replicas; start the replicas"
             if let doubt { return "\(fact). \(doubt)" }
-            return "\(fact); start the replicas, or "
-                + "set --replicas 0 if this master never has any (it then pauses after each restart)"
+            return "\(fact), or "
+                + "set --replicas 0 if this master never has any, and no Sentinel names another master (it then pauses after each restart)"
         }
         guard let pause else { return nil }
         let state: String =

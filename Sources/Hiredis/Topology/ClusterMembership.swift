@@ -19,7 +19,8 @@ package final class ClusterMembership: @unchecked Sendable {
     /// The map is read on a connection of its own, because a lock connection refuses large responses.
     func verify(_ server: RedisURL, until deadline: Instant, completion: @escaping Completion) {
         guard discovery.map?.serverIDs.isEmpty == false else { return completion(nil) }
-        querier.ask(server, [SlotMap.command], until: deadline) { [self] result in
+        // The checked connection reports a refused login, unless the server is a stranger.
+        querier.ask(server, [SlotMap.command], until: deadline, reportsLogin: false) { [self] result in
             switch result {
             case .success(let replies): judge(replies[0], of: server, completion)
             case .failure(let error): completion(error.asOutage)
@@ -56,9 +57,10 @@ package final class ClusterMembership: @unchecked Sendable {
             return completion(failure)
         }
         discovery.refresh(suspecting: server) { [self] error in
+            guard lists(server) else { return completion(.formerMaster(at: server)) }
             // A login that is refused everywhere keeps the map from being read, and must be reported as such.
             let isMapOutdated: Bool = error?.isPermanent == false && !failure.concernsLogin
-            completion(lists(server) && !isMapOutdated ? failure : failure.asOutage)
+            completion(isMapOutdated ? failure.asOutage : failure)
         }
     }
 
@@ -79,6 +81,6 @@ extension RedisError {
     }
 
     fileprivate static func formerMaster(at server: RedisURL.Endpoint) -> RedisError {
-        RedisError(.connectFailed, "\(server.location) is no longer a master of the Cluster.")
+        RedisError(.connectFailed, "\(server.location) cannot be used, and the slot map has no master at that address.")
     }
 }

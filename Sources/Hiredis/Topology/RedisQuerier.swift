@@ -48,11 +48,14 @@ package final class RedisQuerier {
         hosts.addresses(of: url.at(host), until: deadline, completion: completion)
     }
 
+    /// - Parameter reportsLogin: whether a refused login is news for the log.
     func ask(
-        _ server: RedisURL, _ commands: [RedisCommand], until deadline: Instant,
+        _ server: RedisURL, _ commands: [RedisCommand], until deadline: Instant, reportsLogin: Bool = true,
         completion: @escaping (Result<[RedisValue], RedisError>) -> Void
     ) {
         let time: Duration = deadline - reactor.now
+        var configuration: RedisConfiguration = configuration
+        if !reportsLogin { configuration.logins = nil }
         let connection: RedisConnection
         do throws(RedisError) {
             guard !isClosed else { throw RedisError(.closed, "The client is closed.") }

@@ -53,7 +53,8 @@ struct SentinelArbiter {
     private var streak: Streak?
     /// Applies to the next round.
     private var trouble: Trouble?
-    private var wasLastAttemptCut: Bool = false
+    /// The latest round at the time when a handshake was cut; `nil` if none was cut since the last connection.
+    private var roundOfCut: Int?
 
     init(hostCount: Int) {
         self.hostCount = hostCount
@@ -63,7 +64,7 @@ struct SentinelArbiter {
 
     mutating func connected(to endpoint: RedisURL.Endpoint) {
         guard endpoint == master?.endpoint else { return }
-        wasLastAttemptCut = false
+        roundOfCut = nil
         if trouble?.isUnreachable == true { trouble = nil }
     }
 
@@ -71,8 +72,10 @@ struct SentinelArbiter {
     ///   if it repeats, a proxy stands before a dead one.
     mutating func failedToConnect(to endpoint: RedisURL.Endpoint, wasCut: Bool) {
         guard endpoint == master?.endpoint else { return }
-        if !wasCut || wasLastAttemptCut { trouble = Trouble(endpoint: endpoint, isUnreachable: true) }
-        wasLastAttemptCut = wasCut
+        // Each attempt begins with a poll, so handshakes that were cut together have the same round.
+        let isRepeated: Bool = roundOfCut.map { $0 < roundCount } ?? false
+        if !wasCut || isRepeated { trouble = Trouble(endpoint: endpoint, isUnreachable: true) }
+        roundOfCut = roundOfCut ?? roundCount
     }
 
     mutating func masterLacksReplicas() {
@@ -148,7 +151,7 @@ struct SentinelArbiter {
         }
         master = winner
         isConfirmed = false
-        wasLastAttemptCut = false
+        roundOfCut = nil
         return former == nil ? [] : [.reconnect]
     }
 

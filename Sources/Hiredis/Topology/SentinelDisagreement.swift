@@ -37,7 +37,7 @@ struct SentinelDisagreement {
         guard !reports.isEmpty else { return nil }
         let claims: [String] = reports.map { "\($0.sentinel) names \($0.endpoint.location) (epoch \($0.epoch))" }
         return
-            "The Sentinels disagree about the master of \(service): \(claims.joined(separator: ", ")). If that lasts, "
+            "The Sentinels disagreed about the master of \(service) when they were last asked: \(claims.joined(separator: ", ")). If that lasts, "
             + "correct or stop each Sentinel that names a wrong master."
     }
 }

@@ -76,7 +76,7 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     package func didConnect(to endpoint: RedisURL.Endpoint) { arbiter.connected(to: endpoint) }
 
     package func didFailToConnect(to endpoint: RedisURL.Endpoint, with error: RedisError) {
-        arbiter.failedToConnect(to: endpoint, wasCut: error.code == .connectionLost)
+        arbiter.failedToConnect(to: endpoint, wasCut: error.isCut)
     }
 
     /// Polls the Sentinels again soon, because too few replicas follow the master.

@@ -354,7 +354,8 @@ extension RedisLocks {
         /// The default is `nil`. Set it if your password changes, as a cloud provider's access token does.
         ///
         /// The closure must return within ``connectTimeout``, and should return a token that is valid now. On AWS, sign
-        /// a new token in each call, because a token ends early if the session that signed it does.
+        /// a new token in each call, because a token ends early if the session that signed it does. For Sentinels and
+        /// the servers that are asked for a Cluster's slot map, the limit is three quarters of that time.
         ///
         /// If the closure throws or takes too long, the client calls it again after a back-off. Once the client has
         /// logged in, it does the same if the server refuses the credentials. Messages show only the type of the error

@@ -33,17 +33,20 @@ extension GuardStatus {
         let needed = replication.neededConfirmations
         let fact: String =
             "the failover guard needs \(needed) \(needed == 1 ? "replica" : "replicas") of \(master) to "
-            + "confirm, and \(confirmed) did"
+            + "confirm, and \(confirmed) did; bring replicas up (with two, any one server may fail)"
         if let doubt { return "\(fact). \(doubt)" }
+        // Behind a balancer, a new client has heard only one Sentinel.
         return
-            "\(fact); bring replicas up (with two, any one server may fail). If this "
-            + "master never has a replica, set `failoverGuard = .on(replicas: 0)`; it then grants nothing for "
+            "\(fact). If this master never has a replica, and no Sentinel names another "
+            + "master, set `failoverGuard = .on(replicas: 0)`; it then grants nothing for "
             + "\(fullPause.inSeconds) after each restart."
     }
 
     private func pausing(_ remaining: Duration) -> String {
-        "\(master) is new, promoted or restarted, and may lack locks that are held, so it grants none for another "
+        let sentence: String =
+            "\(master) is new, promoted or restarted, and may lack locks that are held, so it grants none for another "
             + "\(remaining.inSeconds); wait (a lower `maximumTTL` shortens such pauses), or run \(initAdvice) "
             + "if these servers have never granted a lock."
+        return doubt.map { "\(sentence) \($0)" } ?? sentence
     }
 }

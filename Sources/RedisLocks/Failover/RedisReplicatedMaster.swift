@@ -9,16 +9,19 @@ final class RedisReplicatedMaster: ReplicatedMaster {
 
     private let node: RedisLockNode
     private let reactor: Reactor
+    private let confirmations: Int
     private let needsWait: Bool
     private let locator: TermsKeyLocator
     /// The number of the terms key in a Cluster. `readMaster` sets it, and runs before each write.
     private var keyNumber: Int?
+    private var wasLastWaitShort: Bool = false
 
     /// - Parameter shard: which master of a Cluster this is, if its address comes from a slot map.
-    init(_ node: RedisLockNode, needsWait: Bool, shard: TermsKeyLocator.Shard?, reactor: Reactor) {
+    init(_ node: RedisLockNode, rules: TermRules, shard: TermsKeyLocator.Shard?, reactor: Reactor) {
         self.node = node
         self.reactor = reactor
-        self.needsWait = needsWait
+        confirmations = rules.confirmations
+        needsWait = rules.confirmations > 0 && rules.needsTerm
         locator = TermsKeyLocator(shard, keyspace: node.keyspace, timers: reactor)
     }
 
@@ -34,8 +37,18 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         // Writes that came behind this WAIT would have to wait for it, and then for another.
         node.batcher?.flush()
         node.connection.submit(wait, deadline: deadline) { [self] result in
-            completion(reply(result).flatMap { $0.integer.map { .success(Int($0)) } ?? .failure(.nonsense) })
+            let confirmed: Result<Int, NodeFailure> = reply(result).flatMap {
+                $0.integer.map { .success(Int($0)) } ?? .failure(.nonsense)
+            }
+            if case .success(let confirmed) = confirmed { noteWait(wasShort: confirmed < count) }
+            completion(confirmed)
         }
+    }
+
+    /// One short WAIT does not show that replicas are missing, because they may only have stalled.
+    private func noteWait(wasShort: Bool) {
+        if wasShort, wasLastWaitShort { node.sentinel?.masterLacksReplicas() }
+        wasLastWaitShort = wasShort
     }
 
     func writeProbe(deadline: Instant, completion: @escaping (NodeResponse) -> Void) {
@@ -140,6 +153,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
             }
         }
         reading.replicas = Self.onlineReplicas(in: info)
+        if reading.replicas.count < confirmations { node.sentinel?.masterLacksReplicas() }
         // A replica that is still loading may have two connections.
         let ages = Self.linkAges(in: replies[3])
         if ages.count == reading.replicas.count { reading.linkAges = ages }

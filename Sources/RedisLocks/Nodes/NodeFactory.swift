@@ -115,8 +115,7 @@ struct NodeFactory: Sendable {
             preconditionFailure("Settings that were checked are refused: \(error)")
         }
         guard let rules else { return node }
-        let replicated = RedisReplicatedMaster(
-            node, needsWait: rules.confirmations > 0 && configuration.takesLocks, shard: shard, reactor: reactor)
+        let replicated = RedisReplicatedMaster(node, rules: rules, shard: shard, reactor: reactor)
         return GuardedNode(
             node, replicated, rules: rules, timeout: configuration.connectTimeout, timers: reactor, jobs: reactor)
     }

@@ -234,7 +234,7 @@ final class RedisLockNode: MasterNode {
 
     /// The server may have been replaced without knowing it: a master that is cut off never says `READONLY`.
     func lookForSuccessor() {
-        if let sentinel { return sentinel.masterLacksReplicas() }
+        if let sentinel { return sentinel.refresh() }
         // A shard's successor is found in the slot map. Any other node's address may lead to the new master by now.
         guard !identity.isShard, reactor.now - readySince >= Self.successorInterval else { return }
         let reason = RedisError(.connectionLost, "The replicas of \(connection.location) did not confirm.")
@@ -391,7 +391,7 @@ final class RedisLockNode: MasterNode {
     /// What to report of a request that got no answer. "No answer in time" would hide that there is no connection, and why.
     var silence: NodeOutcome {
         if let outage = history.outage { return .unreachable(withAnnouncer(outage.message), NodeOutcome.Cause(outage)) }
-        if let disagreement = sentinel?.disagreement {
+        if connection.location != history.lastReached, let disagreement = sentinel?.disagreement {
             return .unreachable("\(connection.location) does not answer. \(disagreement)")
         }
         return announcer == nil ? .timedOut : .unreachable(withAnnouncer("\(connection.location) does not answer."))

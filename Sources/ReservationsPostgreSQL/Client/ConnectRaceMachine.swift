@@ -35,6 +35,10 @@ struct ConnectRaceMachine {
         let lead: DatabaseError = refusal ?? errors.last { $0.sqlState != nil } ?? errors[0]
         var messages: [String] = [lead.message]
         for error in errors where !messages.contains(error.message) { messages.append(error.message) }
+        // libpq's own texts have no full stop.
+        for index in messages.indices.dropLast() where ![".", "?"].contains(messages[index].last) {
+            messages[index] += "."
+        }
         return DatabaseError(lead.code, messages.joined(separator: " "), sqlState: lead.sqlState)
     }
 

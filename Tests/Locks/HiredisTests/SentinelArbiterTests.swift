@@ -128,7 +128,8 @@ struct SentinelArbiterTests {
     @Test(
         "One response is followed at once if the master has failed",
         arguments: [
-            ("f", "B0"), ("r", "B0"), ("cc", "B0"), ("ro", "B0"), ("c", "A1"), ("coc", "A1"), ("fo", "A1"),
+            ("f", "B0"), ("r", "B0"), ("cpc", "B0"), ("cc", "A1"), ("ro", "B0"), ("c", "A1"), ("cpoc", "A1"),
+            ("fo", "A1"),
             ("rp", "A1"),
         ])
     func failure(events: String, expected: String) {

@@ -19,6 +19,10 @@ struct DisagreementTests {
         "redis+sentinel://\(ports.map { "127.0.0.1:\($0)" }.joined(separator: ","))/locks"
     }
 
+    private func polls(through balancer: FaultProxy) -> Int {
+        balancer.seen.replies.count { $0.arguments.starts(with: ["SENTINEL", "MASTER"]) }
+    }
+
     /// Cuts the client's connections, and returns whether its next lock is on that master.
     private func returns(_ locks: RedisLocks, to master: RedisTestServer) async throws -> Bool {
         try master.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
@@ -91,12 +95,39 @@ struct DisagreementTests {
                     try await FaultProxy.with(to: sentinels[0].port) { balancer in
                         try await RedisLocks.with(.sentinel(url([balancer.port])), configuration: .guarded()) { locks in
                             #expect(try await locks.attempt("job").attempt == .unconfirmed)
+                            let before = polls(through: balancer)
                             balancer.lead(to: sentinels[1].port)
                             try await waitUntil("the client has left the stray master") {
                                 (try? await locks.attempt("job").attempt) == .paused
                             }
                             // Waiting out ten seconds would take at least ten more polls.
-                            #expect(try sentinels[1].commandCounts()["sentinel|master"] ?? 0 < 10)
+                            #expect((1..<10).contains(polls(through: balancer) - before))
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    @Test("Behind a balancer, one late confirmation does not lead a client to an outdated Sentinel's master")
+    func lateConfirmation() async throws {
+        try await RedisTestGroup.with { group in
+            try await RedisTestServer.with { former in
+                try await withSentinels([(group.master, 2), (former, 1)]) { sentinels in
+                    try await FaultProxy.with(to: sentinels[0].port) { balancer in
+                        try await RedisLocks.with(.sentinel(url([balancer.port])), configuration: .guarded()) { locks in
+                            try await locks.initialize()
+                            try await waitUntil("the poll after the subscription is over") {
+                                polls(through: balancer) > 1
+                            }
+                            balancer.lead(to: sentinels[1].port)
+                            for replica in group.replicas { try replica.pause() }
+                            #expect(try await locks.attempt("job").attempt == .unconfirmed)
+                            for replica in group.replicas { try replica.resume() }
+                            try await waitUntil("two polls have reached the outdated Sentinel") {
+                                polls(through: balancer) > 3
+                            }
+                            #expect(try await locks.master(of: "job") == group.master.address)
                         }
                     }
                 }

@@ -63,15 +63,20 @@ struct CertificateTests {
         "An IP address that a Cluster announces may present a certificate for the URL's host, and for no other",
         arguments: [("DNS:localhost", true), ("IP:127.0.0.1", true), ("DNS:other.invalid", false)])
     func announcedAddress(names: String, isAccepted: Bool) async throws {
-        // The seed announces this server's port as its own, so that the two can have different certificates.
-        try await RedisTestServer.with(options(names: names)) { master in
+        var announced = options(names: names)
+        announced.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
+        try await RedisTestServer.with(announced) { master in
+            try master.command("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+            try master.command("CLUSTER", "SAVECONFIG")
+            // The seed has this server's id and announces its port, so that the two can have different certificates.
+            try writeText(readText("\(master.folder)/nodes.conf"), to: "\(master.folder)/seed.conf")
             var options = options()
             options.configuration = [
+                "cluster-config-file \(master.folder)/seed.conf",
                 "cluster-enabled yes", "tls-cluster yes", "cluster-announce-ip 127.0.0.1",
                 "cluster-announce-tls-port \(master.tlsPort)", "cluster-port \(try LoopbackPort.findFree())",
             ]
             try await RedisTestServer.with(options) { seed in
-                try seed.command("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
                 let authorities = "\(seed.folder)/both.crt"
                 try writeText(readText(seed.authority) + readText(master.authority), to: authorities)
                 let result = try await Tool.run(

@@ -55,9 +55,9 @@ struct MessageTests {
         let text = try code(in: Self.library + Self.tool)
         let named = try matches(of: #"[ "](--[a-z][a-z-]+)"#, in: text).union(
             matches(of: #"`redislock (\w+)"#, in: text))
-        // These flags belong to redis-cli, timeout, reservation-service and the argument parser.
+        // These flags belong to redis-cli, timeout, sudo, reservation-service and the argument parser.
         let unknown = named.subtracting(known.map(String.init)).subtracting([
-            "--cluster", "--foreground", "--maximum-token-lead", "--generate-completion-script",
+            "--cluster", "--foreground", "--preserve-env", "--maximum-token-lead", "--generate-completion-script",
         ])
         #expect(named.count > 30 && unknown.isEmpty, "\(unknown)")
     }

@@ -335,7 +335,7 @@ extension RedisLocks {
         /// How long ``RedisLocks/shutdown()`` waits for the bodies that it has cancelled to end.
         ///
         /// The default is 5 s, and the range is 0 to 1 hour. Raise it if your bodies need longer to clean up.
-        /// If ``RedisLocks/run()`` is cancelled, it waits as long for the release of leases from `acquire`.
+        /// When ``RedisLocks/run()`` ends, it waits as long for the release of leases from `acquire`.
         public var shutdownGrace: Duration = .seconds(5)
 
         /// The name under which this client's connections appear in the server's `CLIENT LIST`.

@@ -152,7 +152,7 @@ public final class RedisLocks: Service, Sendable {
     /// try await group.run()
     /// ```
     ///
-    /// The method calls ``connect()`` at the start and ``shutdown()`` at the end. If the nodes cannot be reached yet,
+    /// The method calls ``connect()`` at the start, and shuts the client down at the end. If the nodes cannot be reached yet,
     /// it logs a warning and keeps running.
     ///
     /// Always pass `gracefulShutdownSignals`, because a group handles no signals by default. SIGTERM would then kill
@@ -162,8 +162,9 @@ public final class RedisLocks: Service, Sendable {
     /// bodies can finish without being cancelled. The group waits for those services, so wrap long work in
     /// `cancelWhenGracefulShutdown`.
     ///
-    /// If the task is cancelled, a lease from `acquire` is treated like that of a body. It is lost, and its holder has
-    /// ``Configuration/shutdownGrace`` to release it. After that time, the lock is left to expire.
+    /// When this method ends, a lease from `acquire` is lost at once, and its holder has ``Configuration/shutdownGrace``
+    /// to release it. After a graceful shutdown, the client then releases the lock, and does so earlier if the lease's time is
+    /// over. If the task was cancelled, the lock is left to expire.
     ///
     /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work. The client is
     ///   then shut down, and later calls throw ``LockError/Code/closed`` with this error in their message.
@@ -177,13 +178,15 @@ public final class RedisLocks: Service, Sendable {
             return
         } catch {
             let cause: ShutdownCause = error.code == .cancelled ? .cancelled : .failedStart(error)
-            await client.shutdown(because: cause, waitsForAllHolders: Task.isCancelled)
+            await client.shutdown(because: cause, policy: Task.isCancelled ? .expireAfterGrace : .releaseAtOnce)
             throw error
         }
         try? await gracefulShutdown()
-        guard Task.isCancelled else { return await client.shutdown(because: .gracefulShutdown) }
+        guard Task.isCancelled else {
+            return await client.shutdown(because: .gracefulShutdown, policy: .releaseAfterGrace)
+        }
         // A group cancels all its services at once, so the others may still be working.
-        await client.shutdown(because: .cancelled, waitsForAllHolders: true)
+        await client.shutdown(because: .cancelled, policy: .expireAfterGrace)
     }
 
     /// Cancels the work that runs under the client's locks, releases the locks, and closes the connections.
@@ -546,7 +549,7 @@ public final class RedisLocks: Service, Sendable {
     /// ```
     ///
     /// Earlier occurrences still count as done. The method acquires the job's lock, and changes the record on every
-    /// node. If it fails halfway, call it again.
+    /// node. If it fails halfway, call it again. For a `jobService`, call ``JobService/repeatRun(occurrence:force:)`` instead.
     ///
     /// - Parameters:
     ///   - name: the name that you passed to `runOnce`.

@@ -56,8 +56,8 @@ final class LockClient: Sendable {
     var now: Instant { engine.runtime.timers.now }
     var hasShutDown: Bool { isShutDown.load(ordering: .relaxed) }
 
-    func shutdown(because cause: ShutdownCause = .requested, waitsForAllHolders: Bool = false) async {
-        await engine.close(because: cause, waitsForAllHolders: waitsForAllHolders)
+    func shutdown(because cause: ShutdownCause = .requested, policy: ShutdownPolicy = .releaseAtOnce) async {
+        await engine.close(because: cause, policy: policy)
         isShutDown.store(true, ordering: .relaxed)
         if engine.runtime.endsReactor { await engine.runtime.reactor.stopAndWait() }
         observer.finish()

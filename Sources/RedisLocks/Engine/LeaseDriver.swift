@@ -143,6 +143,16 @@ final class LeaseDriver {
         for id in leases.filter({ !$0.value.holder.hasBody }).keys.sorted() { _ = release(id) { _ in } }
     }
 
+    /// Call this after ``close()``. A lost lease has no other use for its timer.
+    func releaseThoseWithoutBodyAtDeadline() {
+        for (id, lease) in leases.sorted(by: { $0.key < $1.key }) where !lease.holder.hasBody {
+            context.reset(&lease.timer, to: lease.machine.deadline) {
+                lease.timer = nil
+                if self.leases[id] != nil { _ = self.release(id) { _ in } }
+            }
+        }
+    }
+
     func whenEmpty(within limit: Duration, _ completion: @escaping () -> Void) {
         guard !leases.isEmpty else { return completion() }
         let timer = context.runtime.timers.schedule(at: context.now + limit) { self.onEmpty?() }

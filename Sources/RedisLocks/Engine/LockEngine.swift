@@ -218,16 +218,17 @@ package actor LockEngine {
     ///
     /// - Parameters:
     ///   - cause: what the errors of later requests say. Only that of the first call counts.
-    ///   - waitsForAllHolders: whether leases without a body get that time, too, instead of being released.
-    package func close(because cause: ShutdownCause = .requested, waitsForAllHolders: Bool = false) async {
+    ///   - policy: whether leases without a body get that time, too, and what happens to them afterwards.
+    package func close(because cause: ShutdownCause = .requested, policy: ShutdownPolicy = .releaseAtOnce) async {
         firstCause.withLock { $0 = $0 ?? cause }
         if case .closing(let session, let callers) = state {
-            if !waitsForAllHolders { session.leases.releaseThoseWithoutBody() }
+            if policy == .releaseAtOnce { session.leases.releaseThoseWithoutBody() }
             return await withCheckedContinuation { state = .closing(session, callers + [$0]) }
         }
-        if beginClosing(waitsForAllHolders: waitsForAllHolders) != nil {
+        if beginClosing(policy: policy) != nil {
             // The session lasts until the state changes below. Swift 6.2 reports a data race if both closures capture it.
             await withCheckedContinuation { session?.leases.whenEmpty(within: configuration.shutdownGrace, $0.resume) }
+            if policy == .releaseAfterGrace { session?.leases.releaseThoseWithoutBody() }
             let deadline = runtime.timers.now + .seconds(1)
             await withCheckedContinuation { session?.context.nodes.close(deadline: deadline, completion: $0.resume) }
         }
@@ -242,11 +243,15 @@ package actor LockEngine {
         state = .closed
     }
 
-    private func beginClosing(waitsForAllHolders: Bool = false) -> EngineSession? {
+    private func beginClosing(policy: ShutdownPolicy = .releaseAtOnce) -> EngineSession? {
         guard case .running(let session) = state else { return nil }
         state = .closing(session, [])
         session.close(because: shutdownCause)
-        if !waitsForAllHolders { session.leases.releaseThoseWithoutBody() }
+        switch policy {
+        case .releaseAtOnce: session.leases.releaseThoseWithoutBody()
+        case .releaseAfterGrace: session.leases.releaseThoseWithoutBodyAtDeadline()
+        case .expireAfterGrace: break
+        }
         return session
     }
 }

@@ -60,6 +60,12 @@ struct JobRecords {
     /// The latest occurrence that has begun or has been reported.
     var latest: Int64? { [account?.occurrence, lastAttempt?.occurrence].compactMap(\.self).max() }
 
+    /// Whether that occurrence, or a later one, counts as run.
+    func hasRun(since occurrence: Int64) -> Bool {
+        guard let lastRun else { return false }
+        return lastRun.occurrence >= occurrence
+    }
+
     /// Whether the account knows of the last run. It does not if `runOnce` or an older version has run the job.
     var isAccountCurrent: Bool {
         guard let account else { return false }

@@ -33,7 +33,10 @@ struct JobAssessment {
         if mayStart { return result == .unfinished && !isLocked ? .running : .due }
         if result == .failed { return .lost(.failed) }
         guard isLocked else { return .running }
-        return .lost(result == nil ? .missed : .unfinished)
+        guard result == nil else { return .lost(.unfinished) }
+        // A run goes ahead even if its attempt cannot be written, but with `.atMostOnce` only after its record.
+        let mayHaveRun: Bool = terms.guarantee == .untilDone || records.hasRun(since: latest)
+        return .lost(mayHaveRun ? .unrecorded : .missed)
     }
 
     /// The later occurrences that have had no run. Once a gap is certain, its newest occurrences join it, so that it

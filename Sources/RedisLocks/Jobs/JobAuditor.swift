@@ -5,11 +5,18 @@
 struct JobAuditor {
     struct Finding: Equatable {
         enum Kind: Equatable {
+            /// This process's body has thrown an error.
+            case threw
+            /// This process's body has returned after it was cancelled, and may have done all its work.
+            case returnedAfterCancellation
+            /// The records show a failure, which may be either of those.
             case failed
             /// No end was recorded.
             case unfinished
             /// No run was recorded.
             case missed
+            /// No start was recorded, but the records are incomplete.
+            case unrecorded
             /// No run could start, because the lock was held at the deadline.
             case blocked(holder: String?)
             /// This process did not see the lock at the deadline, but an earlier run may still be going.
@@ -21,6 +28,8 @@ struct JobAuditor {
         let kind: Kind
         let occurrences: ClosedRange<Int64>
         var count: Int = 1
+        /// How far this machine's clock is ahead of the server's, if that is the only reason for the finding.
+        var clockLead: Int64?
     }
 
     struct Review {
@@ -51,6 +60,8 @@ struct JobAuditor {
     private var reportedRun: Int64?
     private var reportedGap: ClosedRange<Int64>?
     private var lastReadLoss: Int64?
+    /// The latest occurrence that the records have shown to this process, or that it has run.
+    private var latestKnown: Int64 = 0
     private var hold: Hold?
     private var hasLastReadFailed: Bool = false
     private var lastRead: Int64
@@ -101,7 +112,9 @@ struct JobAuditor {
         hasLastReadFailed = false
         watch(after: assessment)
         isFailing = showsEarlierLoss(assessment)
-        let findings: [Finding] = reportRun(in: assessment) + reportGap(in: assessment)
+        var findings: [Finding] = reportRun(in: assessment) + reportGap(in: assessment)
+        if clockLead > JobTerms.grace { findings = findings.flatMap { split($0, clockLead: clockLead, at: now) } }
+        latestKnown = max(latestKnown, records.latest ?? 0)
         let isUnsettled: Bool = standing == .running || standing == .due || settlement != nil
         planRead(at: now, atLatestAfter: isFailing || isUnsettled ? Self.readInterval : nil)
         return Review(
@@ -120,7 +133,9 @@ struct JobAuditor {
     }
 
     /// Tells of this process's own run. There is no settlement if the occurrence is still due.
-    mutating func runEnded(_ occurrence: Int64, hasSucceeded: Bool, at now: Int64) -> Review {
+    mutating func runEnded(_ occurrence: Int64, failure: Finding.Kind?, at now: Int64) -> Review {
+        let hasSucceeded: Bool = failure == nil
+        latestKnown = max(latestKnown, occurrence)
         guard hasSucceeded || terms.guarantee == .atMostOnce || now >= terms.deadline(of: occurrence) else {
             watched = min(watched, occurrence - 1)
             return Review()
@@ -129,7 +144,7 @@ struct JobAuditor {
         isFailing = false
         nextRead = min(nextRead, hasSucceeded ? .max : now + Self.readInterval)
         return Review(
-            findings: hasSucceeded ? [] : report(.failed, of: occurrence),
+            findings: failure.map { report($0, of: occurrence) } ?? [],
             settlement: terms.account(of: occurrence, hasSucceeded ? .succeeded : .failed))
     }
 
@@ -167,10 +182,32 @@ struct JobAuditor {
     }
 
     private func kind(ofMissed occurrence: Int64, in assessment: JobAssessment) -> Finding.Kind {
+        // Redis has lost records, or has that of a run whose attempt was not written.
+        if assessment.records.latest ?? 0 < latestKnown { return .unrecorded }
+        if assessment.records.hasRun(since: occurrence) { return .unrecorded }
         if let hold, hold.time.contains(terms.deadline(of: occurrence)) { return .blocked(holder: hold.holder) }
         guard assessment.standing == .running, let run = assessment.records.lastAttempt, run.result == .unfinished
         else { return .missed }
         return .behindRun(holder: run.holderName)
+    }
+
+    /// Separates the occurrences that are lost by the server's clock, too, from those that only seem lost.
+    private func split(_ finding: Finding, clockLead: Int64, at now: Int64) -> [Finding] {
+        let firstOpen: Int64 = terms.firstOpen(at: now - clockLead)
+        let hasHadItsRun: Bool = terms.guarantee == .atMostOnce && [.failed, .unfinished].contains(finding.kind)
+        guard finding.occurrences.upperBound >= firstOpen, !hasHadItsRun else { return [finding] }
+        guard let lost = terms.timetable.occurrences(after: finding.occurrences.lowerBound - 1, before: firstOpen)
+        else {
+            return [
+                Finding(
+                    kind: finding.kind, occurrences: finding.occurrences, count: finding.count, clockLead: clockLead)
+            ]
+        }
+        let open: ClosedRange<Int64> = firstOpen...finding.occurrences.upperBound
+        return [
+            Finding(kind: finding.kind, occurrences: lost.range, count: lost.count),
+            Finding(kind: finding.kind, occurrences: open, count: finding.count - lost.count, clockLead: clockLead),
+        ]
     }
 
     private mutating func report(_ kind: Finding.Kind, of occurrence: Int64) -> [Finding] {

@@ -21,7 +21,6 @@ final class JobBookkeeper: Sendable {
     }
 
     func watch() async {
-        defer { reporter.recentFailure.refreshLater() }
         while !loop.isOver {
             let pause: Duration = auditor.withLock { $0.timeUntilRead(at: now) }
             let untilGaugeChanges: Duration = reporter.recentFailure.refresh() ?? pause
@@ -35,6 +34,8 @@ final class JobBookkeeper: Sendable {
             }
         }
     }
+
+    func serviceEnded() { reporter.serviceEnded() }
 
     /// Reports what has gone wrong, and notes that in the account.
     @discardableResult
@@ -57,19 +58,23 @@ final class JobBookkeeper: Sendable {
 
     func runStarted(under lease: Lease) { ownRun.withLock { $0 = (lease, now) } }
 
-    func close(_ occurrence: Int64, error: any Error, under lease: Lease) async {
+    /// - Parameter error: `nil` if the body has returned after it was cancelled.
+    func close(_ occurrence: Int64, error: (any Error)?, under lease: Lease) async {
         noteOwnRun(isEnding: true)
-        let review: JobAuditor.Review = audit(error: error) { $0.runEnded(occurrence, hasSucceeded: false, at: now) }
-        if review.settlement == nil, Task.isCancelled { reporter.cancelled(occurrence) }
+        let failure: JobAuditor.Finding.Kind = error == nil ? .returnedAfterCancellation : .threw
+        let review: JobAuditor.Review = audit(error: error) { $0.runEnded(occurrence, failure: failure, at: now) }
+        if review.settlement == nil, Task.isCancelled { reporter.cancelled(occurrence, hasReturned: error == nil) }
         await write(review.settlement, under: lease)
     }
 
     func close(success end: PeriodicJob.RunEnd, under lease: Lease) async {
         noteOwnRun(isEnding: true)
         let occurrence: Int64 = end.attempt.occurrence
-        let review: JobAuditor.Review = audit { $0.runEnded(occurrence, hasSucceeded: true, at: now) }
+        let review: JobAuditor.Review = audit { $0.runEnded(occurrence, failure: nil, at: now) }
         let wasOver: Bool = loop.isOver
-        let error: LockError? = await SuccessWriter(service: service, end: end, lease: lease).repeatFailedWrite()
+        let nextRun: Int64 = service.terms.timetable.instant(after: occurrence)
+        let writer = SuccessWriter(service: service, end: end, lease: lease, nextRun: nextRun)
+        let error: LockError? = await writer.repeatFailedWrite()
         // A missing permission would be logged after every run, and does not keep the account from showing the success.
         if let error, error.code != .misconfigured { reporter.cannotRecordSuccess(of: occurrence, error) }
         // A shutdown that has ended the repetitions must not wait for one more write.
@@ -110,18 +115,16 @@ final class JobBookkeeper: Sendable {
         var lead: Int64 = 0
         if settlement?.outcome == .failed { lead = try await service.keys.clockLead() }
         noteOwnRun(isEnding: false)
-        return (records, audit(clockLead: lead) { $0.review(records, at: start, isLocked: isLocked, clockLead: lead) })
+        return (records, audit { $0.review(records, at: start, isLocked: isLocked, clockLead: lead) })
     }
 
     /// Reports before anything is written, so that a crash can only repeat a report.
     @discardableResult
     private func audit(
-        error: (any Error)? = nil, clockLead: Int64 = 0, _ decide: (inout JobAuditor) -> JobAuditor.Review
-    )
-        -> JobAuditor.Review
-    {
+        error: (any Error)? = nil, _ decide: (inout JobAuditor) -> JobAuditor.Review
+    ) -> JobAuditor.Review {
         let (review, isFailing) = auditor.withLock { (decide(&$0), $0.isFailing) }
-        reporter.report(review, isFailing: isFailing, error: error, clockLead: clockLead)
+        reporter.report(review, isFailing: isFailing, error: error)
         return review
     }
 

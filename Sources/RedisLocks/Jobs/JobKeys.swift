@@ -33,6 +33,10 @@ struct JobKeys: Sendable {
         }
     }
 
+    func forgetRun(of occurrence: Int64) async throws(LockError) {
+        if let error = error(in: try await ask([.lastRun(name, forgetting: occurrence)])[0]) { throw error }
+    }
+
     /// How far this machine's clock is ahead of the servers', in ms.
     func clockLead() async throws(LockError) -> Int64 {
         if let outage = error(in: try await ask([.ping])[0]), outage.isTransient { throw outage }

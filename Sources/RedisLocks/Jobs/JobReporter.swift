@@ -22,7 +22,7 @@ struct JobReporter: Sendable {
         self.terms = terms
         missedRuns = LockMetrics.missedRuns(ofService: loop.name)
         failing = LockMetrics.failing(ofJob: loop.name)
-        recentFailure = RecentFailureGauge(job: loop.name, clock: loop.client.clock)
+        recentFailure = RecentFailureGauge(job: loop.name, of: loop.client)
     }
 
     func started(at now: Int64) {
@@ -33,11 +33,20 @@ struct JobReporter: Sendable {
         logger.info("A job's schedule is active", metadata: metadata)
     }
 
-    /// `clockLead` is how far this machine's clock is ahead of the server's, in ms.
-    func report(_ review: JobAuditor.Review, isFailing: Bool, error: (any Error)?, clockLead: Int64) {
+    /// The process may live on, and nothing else would lower its gauges.
+    func serviceEnded() {
+        failing.record(0)
+        recentFailure.serviceEnded()
+    }
+
+    func report(_ review: JobAuditor.Review, isFailing: Bool, error: (any Error)?) {
         failing.record(isFailing ? 1 : 0)
         recentFailure.update(isFailing: isFailing, hasSeenLoss: review.showsNewLoss)
-        for finding in review.findings {
+        report(review.findings, error: error)
+    }
+
+    func report(_ findings: [JobAuditor.Finding], error: (any Error)? = nil) {
+        for finding in findings {
             missedRuns.increment(by: finding.count)
             var text: String = message(for: finding.kind)
             var metadata: Logger.Metadata = Self.metadata(finding.occurrences.lowerBound, error)
@@ -47,7 +56,7 @@ struct JobReporter: Sendable {
                 metadata["count"] = "\(finding.count)"
             }
             metadata["holder"] = Self.holder(in: finding.kind).map { "\(HolderName.escaped($0))" }
-            if clockLead > JobTerms.grace {
+            if let clockLead = finding.clockLead {
                 text += ". This machine's clock is ahead of the server's, so synchronize the clocks"
                 metadata["clock_ahead_by"] = "\(Duration.milliseconds(clockLead).inSeconds)"
             }
@@ -61,9 +70,12 @@ struct JobReporter: Sendable {
             metadata: Self.metadata(occurrence, error))
     }
 
-    func cancelled(_ occurrence: Int64) {
-        logger.error(
-            "A scheduled job was cancelled, and is due until its deadline", metadata: Self.metadata(occurrence))
+    func cancelled(_ occurrence: Int64, hasReturned: Bool) {
+        var text: String = "A scheduled job was cancelled, and is due until its deadline"
+        if hasReturned {
+            text += ". Its body has returned, and may have succeeded, so check its work if no further run does"
+        }
+        logger.error("\(text)", metadata: Self.metadata(occurrence))
     }
 
     func scheduleChanged(from account: JobAccount, before occurrence: Int64) {
@@ -84,24 +96,36 @@ struct JobReporter: Sendable {
     }
 
     private func message(for kind: JobAuditor.Finding.Kind) -> String {
-        switch kind {
-        case .failed where terms.guarantee == .untilDone: "A scheduled job has failed, and has missed its deadline"
-        case .failed: "A scheduled job has failed or was cancelled, and is not repeated"
+        let check: String = "may have succeeded, so check its work before you repeat it"
+        return switch kind {
+        case .threw: failure
+        case .returnedAfterCancellation:
+            "A scheduled job was cancelled, and is not repeated. Its body has returned, and \(check)"
+        case .failed: "\(failure). If the run was cancelled, it \(check)"
         case .unfinished:
             "A scheduled job has started, but no end was recorded. It may have succeeded, so check that before you repeat it"
+        case .unrecorded: "\(message(for: .missed)). Its records are incomplete, and it \(check)"
         case .blocked: "A scheduled job has missed its deadline, because its lock was held"
         case .behindRun:
             "A scheduled job has missed its deadline. An earlier run has no end yet, and may have held its lock"
         case .missed: "A scheduled job has missed its deadline, and no run was recorded"
         case .unknown:
-            "A scheduled job has missed its deadline, unless its status shows that another process has run it"
+            "A scheduled job has missed its deadline, unless its status shows that another process has run it. "
+                + "It may have succeeded, so check that status before you repeat it"
+        }
+    }
+
+    private var failure: String {
+        switch terms.guarantee {
+        case .atMostOnce: "A scheduled job has failed or was cancelled, and is not repeated"
+        case .untilDone: "A scheduled job has failed, and has missed its deadline"
         }
     }
 
     private static func holder(in kind: JobAuditor.Finding.Kind) -> String? {
         switch kind {
         case .blocked(let holder), .behindRun(let holder): holder
-        case .failed, .unfinished, .missed, .unknown: nil
+        case .threw, .returnedAfterCancellation, .failed, .unfinished, .missed, .unrecorded, .unknown: nil
         }
     }
 

@@ -10,9 +10,6 @@ final class JobRunner {
         let description: String
     }
 
-    /// A greater lead would let one fast clock suppress many runs.
-    private static let maximumLead: Duration = .seconds(5)
-
     private let service: RedisLocks.JobService
     private let bookkeeper: JobBookkeeper
     private var machine: JobStateMachine
@@ -39,7 +36,7 @@ final class JobRunner {
     }
 
     private func attempt(_ occurrence: Int64, waiting wait: Duration) async throws {
-        let job: PeriodicJob = job(for: occurrence)
+        let job: PeriodicJob = service.periodicJob(for: occurrence)
         // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
         var last: Result<JobStateMachine.Step, LockError> = .success(.release)
         let start: Int64 = now
@@ -65,7 +62,7 @@ final class JobRunner {
             throw TooEarly(
                 description:
                     "The run of \(Date(milliseconds: occurrence).ISO8601Format()) is more than "
-                    + "\(Self.maximumLead.inSeconds) ahead of the server's clock; synchronize the clocks.")
+                    + "\(JobTerms.maximumLead.inSeconds) ahead of the server's clock; synchronize the clocks.")
         default: break
         }
     }
@@ -74,14 +71,6 @@ final class JobRunner {
     private nonisolated(nonsending) func holder(after timeout: LockError) async -> String? {
         let isOwn: Bool = await loop.client.engine.lease(of: service.keys.name) != nil
         return isOwn ? loop.client.configuration.holderName : timeout.holderName
-    }
-
-    private func job(for instant: Int64) -> PeriodicJob {
-        let period: Duration? = service.terms.timetable.period
-        let occurrence = Occurrence(
-            name: service.keys.name, instant: instant, period: period?.milliseconds ?? 86_400_000,
-            maximumLead: Self.maximumLead.milliseconds, retention: service.keys.retention)
-        return PeriodicJob(occurrence, period: period, logger: loop.logger, clock: loop.client.clock, in: loop.client)
     }
 
     /// Takes the steps that need Redis, and returns the first other one.
@@ -119,10 +108,10 @@ final class JobRunner {
             thrown = error
         }
         // A body that was cancelled may have returned early.
-        let failure: (any Error)? = thrown ?? (Task.isCancelled ? CancellationError() : nil)
-        machine.runEnded(hasSucceeded: failure == nil)
-        guard let failure else { return true }
-        await bookkeeper.close(occurrence, error: failure, under: lease)
+        let hasSucceeded: Bool = thrown == nil && !Task.isCancelled
+        machine.runEnded(hasSucceeded: hasSucceeded)
+        guard !hasSucceeded else { return true }
+        await bookkeeper.close(occurrence, error: thrown, under: lease)
         if let thrown { throw thrown }
         return false
     }

@@ -78,12 +78,57 @@ extension RedisLocks {
         /// - Throws: ``LockError`` only for a setting that cannot work, such as a missing permission.
         public func run() async throws {
             let bookkeeper: JobBookkeeper = JobBookkeeper(self)
+            defer { bookkeeper.serviceEnded() }
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { await bookkeeper.watch() }
                 defer { group.cancelAll() }
                 let runner: JobRunner = JobRunner(self, bookkeeper)
                 try await loop.run(runner.step) { runner.longestPause }
             }
+        }
+
+        /// Runs an occurrence that has failed or was missed, with the job's own body, `ttl` and `maximumHold`.
+        ///
+        /// The service need not be running in this process. The call waits for a run that is in progress, for as long as
+        /// that takes. A success of the last lost occurrence ends the alert in all processes. If several occurrences were
+        /// lost, repeat the oldest first.
+        ///
+        /// Scheduled runs wait for the lock meanwhile, and are lost if their deadline passes.
+        ///
+        /// - Parameters:
+        ///   - occurrence: the scheduled time in milliseconds since 1970, as the log names it.
+        ///   - force: whether to run the body even if a later run has started. Redis then knows nothing of this
+        ///     occurrence, so the body runs at each call, and no record changes.
+        /// - Returns: ``RunOutcome/ran(_:)``, or ``RunOutcome/alreadyDone`` if the records show that the occurrence has succeeded.
+        /// - Throws: the body's error, or any error of `withLock`. It throws ``LockError/Code/misconfigured`` for a time in the
+        ///   future, for one that neither the schedule nor the records have, and without `force` if a later run has started. If the
+        ///   body has returned after a cancellation, the error is ``LockError/Code/cancelled`` or ``LockError/Code/leaseLost(_:)``.
+        @discardableResult
+        public func repeatRun(occurrence: Int64, force: Bool = false) async throws -> RunOutcome<Void> {
+            try await RunRepeater(self, occurrence: occurrence, purpose: .repetition(isForced: force)).run()
+        }
+
+        /// Records an occurrence as a success without running the body. For the last lost occurrence, that ends the alert.
+        ///
+        /// The service need not be running in this process. The call waits for a run that is in progress.
+        ///
+        /// - Parameter occurrence: the scheduled time in milliseconds since 1970, as the log names it.
+        /// - Returns: ``RunOutcome/ran(_:)`` if the success is stored. The result is ``RunOutcome/alreadyDone``, and nothing changes,
+        ///   if the occurrence has succeeded or a later run has started.
+        /// - Throws: ``LockError/Code/misconfigured`` for a time in the future, and for one that neither the schedule nor the
+        ///   records have. It also throws any error of `withLock`, and you can then call it again.
+        @discardableResult
+        public func dismissRun(occurrence: Int64) async throws -> RunOutcome<Void> {
+            try await RunRepeater(self, occurrence: occurrence, purpose: .dismissal).run()
+        }
+
+        func periodicJob(for instant: Int64) -> PeriodicJob {
+            let period: Duration? = terms.timetable.period
+            let occurrence = Occurrence(
+                name: keys.name, instant: instant, period: period?.milliseconds ?? 86_400_000,
+                maximumLead: JobTerms.maximumLead.milliseconds, retention: keys.retention)
+            return PeriodicJob(
+                occurrence, period: period, logger: loop.logger, clock: loop.client.clock, in: loop.client)
         }
     }
 }

@@ -2,6 +2,8 @@
 struct JobTerms: Sendable {
     /// A process that got the lock just before a deadline, or whose clock is behind, may record its start this much later.
     static let grace: Int64 = 5_000
+    /// How far an occurrence may be ahead of the server's clock. A greater lead would let one fast clock suppress many runs.
+    static let maximumLead: Duration = .seconds(5)
 
     let timetable: Timetable
     let startingDeadline: Duration

@@ -88,7 +88,10 @@ struct PeriodicJob {
             }
             let (value, end) = try await attempt(body, guarantee, under: lease, request.terms.times)
             if guarantee == .untilDone, end.attempt.result == .failed {
-                client.observer.log(.warning, "A run was cancelled, and is still due", ["names": [.string(lease.name)]])
+                client.observer.log(
+                    .warning,
+                    "A run was cancelled, and is still due. Its body has returned, and may have succeeded, so check its work",
+                    ["names": [.string(lease.name)]])
             }
             return .ran(value)
         }
@@ -188,7 +191,7 @@ struct PeriodicJob {
             _ = try await isDue(recording: true, lease, times)
         } catch {
             logger.warning(
-                "A run was not recorded, and may be repeated",
+                "A run was not recorded, and may be repeated. It has succeeded, but Redis must record that in the rest of its lease",
                 metadata: ["names": [.string(lease.name)], "error": "\(error)"])
         }
     }
@@ -208,7 +211,7 @@ struct PeriodicJob {
             names: [name])
     }
 
-    /// Retries for up to one ttl. All requests carry the same run id, because one may have succeeded but lost its
+    /// Retries while the lease lasts, for at most one ttl. All requests carry the same run id, because one may have succeeded but lost its
     /// answer.
     func verdict(recordingAs runID: OwnerID?, _ lease: Lease, _ times: LockTimes) async -> Result<
         Occurrence.Verdict, LockError

@@ -8,28 +8,30 @@ final class RecentFailureGauge: Sendable {
         var end: ContinuousClock.Instant?
     }
 
-    private static let memory: Duration = .seconds(300)
-
+    private let memory: Duration
     private let gauge: Gauge
     private let clock: RuntimeClock
     private let state: OutlinedMutex<State> = OutlinedMutex(State())
 
-    init(job name: String, clock: RuntimeClock) {
+    init(job name: String, of client: LockClient, memory: Duration = .seconds(300)) {
         gauge = LockMetrics.failedRecently(ofJob: name)
-        self.clock = clock
+        self.memory = memory
+        // A client's own timers fire early at its shutdown, and the gauge must outlast that.
+        clock = client.engine.runtime.endsReactor ? .system : client.clock
     }
 
     /// `hasSeenLoss` also covers a loss that a success has already followed.
     func update(isFailing: Bool, hasSeenLoss: Bool) {
         state.withLock { state in
-            if state.isFailing || hasSeenLoss { state.end = clock.now + Self.memory }
+            if state.isFailing || hasSeenLoss { state.end = clock.now + memory }
             state.isFailing = isFailing
         }
         refresh()
     }
 
-    /// For a service that ends in a process that lives on.
-    func refreshLater() {
+    /// Lets the gauge fall in a process that lives on.
+    func serviceEnded() {
+        update(isFailing: false, hasSeenLoss: false)
         guard let left = refresh() else { return }
         clock.detach {
             try? await self.clock.sleep(for: left)

@@ -65,7 +65,10 @@ struct SkippedRun {
         }
         if isDone { return nil }
         let patience: String = hasOtherPeriod ? Self.separateNames : "Let it wait longer for the lock."
-        if isAttemptCutOff { return ("its last run was cut off, and its lock was held for another purpose", patience) }
+        if isAttemptCutOff {
+            let advice: String = "That run may have succeeded, so check its work. \(patience)"
+            return ("its last run was cut off, and its lock was held for another purpose", advice)
+        }
         if isBehindEarlierRun {
             let advice: String = "Shorten the job, start it less often, or let it wait longer for the lock."
             return ("the earlier run is not over", hasOtherPeriod ? Self.separateNames : advice)

@@ -9,6 +9,8 @@ struct SuccessWriter {
     let service: RedisLocks.JobService
     let end: PeriodicJob.RunEnd
     let lease: Lease
+    /// The occurrence for which the lock must be free again.
+    let nextRun: Int64
 
     /// Returns the last error, or `nil` if the end is recorded.
     func repeatFailedWrite() async -> LockError? {
@@ -24,10 +26,9 @@ struct SuccessWriter {
     /// The lease must outlast the write, so that it neither replaces the next holder's record nor is lost.
     private func hasTime(after pause: Duration) -> Bool {
         let clock: RuntimeClock = service.loop.client.clock
-        let next: Int64 = service.terms.timetable.instant(after: end.attempt.occurrence)
         let left: Duration = min(
             lease.remaining - Self.interval, end.time + service.keys.times.ttl - clock.now,
-            .milliseconds(next - clock.wallTime))
+            .milliseconds(nextRun - clock.wallTime))
         return lease.isValid && left > pause + Self.timeout
     }
 }

@@ -67,6 +67,12 @@ struct ServiceLoop: Sendable {
             return false
         }
         guard let lease else { return false }
+        try await run(under: lease, of: request, body)
+        return true
+    }
+
+    /// Runs `body` under a lease that was granted for `request`, and releases it.
+    func run(under lease: Lease, of request: LockRequest, _ body: LockBody.Closure<Void>) async throws {
         try await LeaseScope(client: client, request: request, mode: .confirmed, granted: lease).run(isolation: nil) {
             do {
                 try await body($0)
@@ -76,7 +82,6 @@ struct ServiceLoop: Sendable {
                 throw stale
             }
         }
-        return true
     }
 
     private func report(_ error: any Error) {

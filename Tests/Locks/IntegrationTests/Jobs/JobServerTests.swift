@@ -1,14 +1,52 @@
 import InMemoryLogging
 import Logging
-import RedisLocks
+import Metrics
+import MetricsTestKit
 import ServiceLifecycle
 import TestSupport
 import Testing
+
+@testable import RedisLocks
 
 @Suite("Jobs and leaders on a real server", .timeLimit(.minutes(5)))
 struct JobServerTests {
     private let log = InMemoryLogHandler()
     private var logger: Logger { Logger(label: "test") { _ in log } }
+
+    @Test("The gauge of a recent failure falls although its client has shut down")
+    func gaugeAfterShutdown() async throws {
+        try await withLocks { _, locks in
+            try await locks.connect()
+            let metrics = TestMetrics()
+            let gauge = withMetricsFactory(metrics) {
+                RecentFailureGauge(job: "job", of: locks.client, memory: .milliseconds(200))
+            }
+            gauge.update(isFailing: true, hasSeenLoss: true)
+            #expect(metrics.recorders.first?.lastValue == 1)
+            await locks.shutdown()
+            gauge.serviceEnded()
+            try await waitUntil("the gauge has fallen") { metrics.recorders.first?.lastValue == 0 }
+        }
+    }
+
+    @Test("The manual's user repeats a run once, and the records keep their formats")
+    func repetition() async throws {
+        try await RedisTestServer.with { server in
+            try await ShopUser.with([server.url], on: [server]) { urls in
+                try await RedisLocks.with(.node(urls[0]), configuration: .under("shop:")) { locks in
+                    let runs = VisitLog()
+                    let job = try locks.jobService("job", schedule: .every(.seconds(60))) { lease, _ in
+                        runs.enter(lease.fencingToken)
+                    }
+                    for _ in 0..<2 { try await job.repeatRun(occurrence: 60_000) }
+                    let status = try await locks.status(of: "job")
+                    #expect(status.lastRun?.occurrence == 60_000 && status.lastAttempt?.result == .succeeded)
+                    let accounts = runs.tokens.map { "60000 succeeded 120000 \($0) every 60000 ms" }
+                    #expect(try [server.command("GET", "shop:redis-locks:{shop:job}:account:fence")] == accounts)
+                }
+            }
+        }
+    }
 
     @Test("The manual's user reads a stored account, reports its gap, and keeps the new one for two periods")
     func account() async throws {

@@ -124,8 +124,16 @@ enum GuideRecipes: RecipeContext {
             try await importLock.withLock { lease in try await save(fence: lease.fencingToken) }
             // end
         },
-        Recipe("repeated job") {
+        Recipe("repeatRun") {
             // begin: docs/reference/jobs-in-detail.md
+            let report = try locks.jobService("report", schedule: .daily(hour: 3, in: "Europe/Berlin")) { lease, _ in
+                try await save(fence: lease.fencingToken)
+            }
+            print(try await report.repeatRun(occurrence: 1_767_146_400_000))
+            // end
+        },
+        // Operators have copied this from released manuals.
+        Recipe("repeated job") {
             let occurrence: Int64 = 1_767_225_600_000
             let status = try await locks.withLock("report") { _ in try await locks.status(of: "report") }
             let hasSucceeded = status.lastAttempt?.occurrence == occurrence && status.lastAttempt?.result == .succeeded
@@ -138,7 +146,6 @@ enum GuideRecipes: RecipeContext {
             case .alreadyDone: print(hasSucceeded ? "It had succeeded before" : "A later run has started")
             case .runningElsewhere: print("The lock is held, so try again later")
             }
-            // end
         },
     ]
 

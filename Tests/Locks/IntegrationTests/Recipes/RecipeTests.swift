@@ -15,7 +15,7 @@ struct RecipeTests {
 
     @Test("Each copy of a recipe has the same code as its page")
     func copies() throws {
-        #expect(try RecipeCopies.expectCurrent(in: "GuideRecipes.swift", "ReferenceRecipes.swift") > Recipe.all.count)
+        #expect(try RecipeCopies.expectCurrent(in: "GuideRecipes.swift", "ReferenceRecipes.swift") >= Recipe.all.count)
     }
 
     @Test("A recipe writes once after a restart of 3 s, unless its own wait is shorter", arguments: Recipe.all)
@@ -225,6 +225,15 @@ struct RecipeTests {
             }
             let last = try #require(try await bed.locks.status(of: "report").lastRun)
             #expect(process.store.writes == history.writes && last.occurrence >= occurrence && !last.isForgotten)
+        }
+    }
+
+    @Test("The recipe with `repeatRun` does its work once, however often it is run")
+    func repeatRunTwice() async throws {
+        let recipe = try #require(Recipe.all.first { $0.testDescription == "repeatRun" })
+        try await withProcess { bed, process in
+            for _ in 0..<2 { try await bed.advanceUntilDone { try await process.run(recipe) } }
+            #expect(process.store.writes == 1)
         }
     }
 

@@ -104,6 +104,19 @@ struct JobReportTests {
         }
     }
 
+    @Test("The gauges of a job that is still failing fall when its service ends", arguments: [true, false])
+    func endedWhileFailing(isCancelled: Bool) async throws {
+        try await ServiceBed.with { bed, test in
+            let only = try process(test) { _ in throw ServiceBed.Trouble() }
+            await bed.advance(by: .seconds(10))
+            if isCancelled { only.task.cancel() } else { await only.locks.shutdown() }
+            await bed.advance(by: .seconds(30))
+            #expect(only.failing == 0 && only.failedRecently == 1)
+            await bed.advance(by: .seconds(300))
+            #expect(only.failedRecently == 0)
+        }
+    }
+
     @Test("A loss stays visible for five minutes, although the next run succeeds at once")
     func recentFailure() async throws {
         try await ServiceBed.with { bed, test in
@@ -155,7 +168,64 @@ struct JobReportTests {
         }
     }
 
+    // MARK: Runs that may have succeeded
+
+    @Test(
+        "A body that returns after its cancellation still counts as failed, but is not said to have thrown",
+        arguments: [RunGuarantee.atMostOnce, .untilDone])
+    func returnedAfterCancellation(guarantee: RunGuarantee) async throws {
+        try await ServiceBed.with { bed, test in
+            let old = try process(test, guarantee) { _ in try? await test.work(for: 100) }
+            await bed.advance(by: .seconds(1))
+            old.task.cancel()
+            await bed.advance(by: .seconds(200))
+            let new = try process(test, guarantee)
+            await bed.advance(by: .seconds(1))
+            #expect(new.failing == 1 && test.logged("has returned") == 1 && test.logged("CancellationError") == 0)
+            #expect(test.errors.allSatisfy { "\($0.message)".contains("may have succeeded") }, "\(test.errors)")
+        }
+    }
+
+    @Test("A body that has thrown is not said to have succeeded")
+    func thrown() async throws {
+        try await ServiceBed.with { bed, test in
+            let only = try process(test) { _ in throw ServiceBed.Trouble() }
+            await bed.advance(by: .seconds(200))
+            #expect(only.missedRuns == 1 && test.logged("may have succeeded") == 0)
+        }
+    }
+
+    @Test("If the records cannot be read, or Redis has lost them, a run may have succeeded", arguments: [true, false])
+    func missingRecords(isLost: Bool) async throws {
+        try await ServiceBed.with { bed, test in
+            let only = try process(test)
+            await bed.advance(by: .seconds(590))
+            if isLost {
+                bed.nodes[0].forgetEverything()
+                bed.hold("job", for: .seconds(140))
+            } else {
+                bed.nodes[0].inject(.unreachable)
+            }
+            await bed.advance(by: .seconds(160))
+            #expect(only.missedRuns == 1 && test.logged("may have succeeded") == 1, "\(test.errors)")
+        }
+    }
+
     // MARK: A wrong clock
+
+    @Test("The clock is blamed only for occurrences whose deadline has not passed on the server", arguments: [8, 900])
+    func oldLossWithClockAhead(lead: Int) async throws {
+        try await ServiceBed.with { bed, test in
+            let old = try process(test)
+            await bed.advance(by: .seconds(1))
+            await old.group.triggerGracefulShutdown()
+            await bed.advance(by: .seconds(900))
+            let ahead = try process(test, clockLead: lead)
+            await bed.advance(by: .seconds(1))
+            #expect(test.reported == (lead == 8 ? [10] : [10, 20]) && ahead.failing == 1)
+            #expect(test.errors.map { $0.metadata["clock_ahead_by"] } == (lead == 8 ? [nil] : [nil, "900 s"]))
+        }
+    }
 
     @Test("A process whose clock is days ahead names the difference, and misleads no other process", arguments: [1, 3])
     func clockAhead(nodes: Int) async throws {
@@ -227,7 +297,7 @@ struct JobReportTests {
     }
 
     @Test(
-        "After one ttl, or when the next occurrence is due, a warning says that the run has succeeded",
+        "At the end of the lease, or when the next occurrence is due, a warning says that the run has succeeded",
         arguments: [(600, 10), (4, 4)])
     func longOutage(period: Int, end: Int) async throws {
         try await ServiceBed.with { bed, test in

@@ -104,12 +104,12 @@ struct JobAuditorTests {
         "A process settles its own run, unless that may be repeated",
         arguments: [
             (.atMostOnce, true, 610, "write 600 succeeded"),
-            (.atMostOnce, false, 610, "failed 600, write 600 failed, failing"), (.untilDone, false, 719, ""),
-            (.untilDone, false, 720, "failed 600, write 600 failed, failing"),
+            (.atMostOnce, false, 610, "threw 600, write 600 failed, failing"), (.untilDone, false, 719, ""),
+            (.untilDone, false, 720, "threw 600, write 600 failed, failing"),
         ] as [(RunGuarantee, Bool, Int64, String)])
     func runEnded(guarantee: RunGuarantee, hasSucceeded: Bool, now: Int64, expected: String) {
         var auditor = JobAuditor(JobFixtures.terms(guarantee), at: 300_000)
-        let review = auditor.runEnded(600_000, hasSucceeded: hasSucceeded, at: now * 1000)
+        let review = auditor.runEnded(600_000, failure: hasSucceeded ? nil : .threw, at: now * 1000)
         #expect(summary(of: review, by: auditor) == expected)
     }
 

@@ -46,9 +46,9 @@ groups:
         annotations:
           summary: "The node {{ or $labels.exported_node $labels.node }} fails for {{ $labels.instance }}."
           description: >-
-            A quorum hides this failure, but the next one may cost the majority. `redislock status` shows a node that
+            More than a tenth of the requests for a lock fail at this node. `redislock status --key NAME` shows a node that
             is down or does not vote. If that looks normal, send the node `INFO errorstats` twice, and see which error's
-            count grows. Repair the node before you restart another one.
+            count grows. Under Redlock, the other nodes hide this failure, so repair it before you restart one of them.
 
       - alert: RedisLocksRenewalsLate
         expr: rate(redis_locks_renewal_lag_seconds_sum[5m]) / rate(redis_locks_renewal_lag_seconds_count[5m]) > 1

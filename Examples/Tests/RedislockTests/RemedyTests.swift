@@ -22,6 +22,41 @@ struct RemedyTests {
         }
     }
 
+    /// The `redislock` line that an alert's description quotes, without the program's name.
+    private func advice(of alert: String) throws -> String {
+        let rule = try #require(Manual.page("operating/alerts.yml").split(separator: "- alert: \(alert)\n").last)
+        let line = try #require(rule.firstMatch(of: /`redislock ([^`]+)`/)).1
+        return String(line).replacing("NAME", with: "unused")
+    }
+
+    @Test(
+        "The command that the alert on unavailable locks advises shows why a server refuses",
+        arguments: [
+            (["CONFIG", "SET", "maxmemory", "1"], "OOM"),
+            (["CONFIG", "SET", "min-replicas-to-write", "1"], "NOREPLICAS"),
+            (["ACL", "SETUSER", "default", "-@scripting"], "NOPERM"),
+        ])
+    func unavailable(fault: [String], cause: String) async throws {
+        try await RedisTestServer.with { server in
+            let line = try advice(of: "RedisLocksUnavailable")
+            #expect(try await Tool.ask(line, on: server.url).status == 0)
+            #expect(try server.send(fault) == .text("OK"))
+            let result = try await Tool.ask(line, on: server.url)
+            #expect(result.status != 0 && result.errors.contains(cause), "\(result)")
+        }
+    }
+
+    @Test(
+        "The commands that the alerts advise show a server that is down",
+        arguments: ["RedisLocksUnavailable", "RedisLocksNodeFailing"])
+    func serverDownInRealTime(alert: String) async throws {
+        let result = try await Tool.run(
+            arguments: advice(of: alert).split(separator: " ").map(String.init),
+            environment: ["REDISLOCK_NODES": "redis://127.0.0.1:1"]
+        ) { _, _ in }
+        #expect(result.status == 69 && result.errors.contains("Could not connect to 127.0.0.1:1"), "\(result)")
+    }
+
     @Test("A command that takes no lock does not decide how long a new master pauses")
     func bareCommands() async throws {
         try await RedisTestServer.with { server in

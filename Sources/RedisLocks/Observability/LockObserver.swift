@@ -155,8 +155,8 @@ final class LockObserver: Sendable {
             metrics.renewalTime.recordNanoseconds(took.nanoseconds)
             logger.trace("Lease renewed", metadata: ["names": .array(names.map { .string($0) })])
         case .renewalFailed(let names, let nodes, let times):
+            // The nodes' outcomes are not counted, because those of successful renewals are not.
             metrics.renewalFailed.increment()
-            for report in nodes { metrics.record(NodeTiming(report: report, latency: nil)) }
             // Only the first failure is a warning, because a lease near its deadline is retried many times a second.
             logger.log(
                 level: times == 1 ? .warning : .debug, "Lease renewal failed; trying again until the deadline",

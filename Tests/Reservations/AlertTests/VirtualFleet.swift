@@ -36,6 +36,10 @@ final class VirtualFleet: Sendable {
 
     struct Trouble: Error {}
 
+    struct Hang: Error {
+        let instance: String
+    }
+
     static let shirt = [Line(.counted("shirt"))]
 
     let bed: LockTestBed
@@ -43,7 +47,6 @@ final class VirtualFleet: Sendable {
     let prometheus: Prometheus
     let log: InMemoryLogHandler
     private let running = Mutex<[String: (group: ServiceGroup, task: Task<Void, any Error>)]>([:])
-    private let stopped = Mutex<[Task<Void, any Error>]>([])
     private let buyerCount = Atomic(0)
 
     private init(_ bed: LockTestBed, _ prometheus: Prometheus, _ log: InMemoryLogHandler) {
@@ -63,14 +66,15 @@ final class VirtualFleet: Sendable {
                 defer { fleet.cancelAll() }
                 try await fleet.store.stock(.counted("shirt"), 100_000)
                 try await body(fleet)
-                fleet.cancelAll()
-                await bed.advance(by: .seconds(30))
+                for instance in fleet.running.withLock({ $0.keys.sorted() }) {
+                    try await fleet.stop(instance, isGraceful: false)
+                }
             }
         }
     }
 
     private func cancelAll() {
-        for task in running.withLock({ $0.values.map(\.task) }) + stopped.withLock({ $0 }) { task.cancel() }
+        for task in running.withLock({ $0.values.map(\.task) }) { task.cancel() }
     }
 
     @discardableResult
@@ -106,11 +110,25 @@ final class VirtualFleet: Sendable {
     }
 
     /// The process gets no further scrape. Without grace, its work is cancelled.
+    ///
+    /// - Throws: if the shutdown throws, or takes longer than the 30 s that Kubernetes allows.
     func stop(_ instance: String, isGraceful: Bool = true) async throws {
         let (group, task) = try #require(running.withLock { $0.removeValue(forKey: instance) })
         prometheus.forget(instance)
-        stopped.withLock { $0.append(task) }
+        defer { task.cancel() }
         if isGraceful { await group.triggerGracefulShutdown() } else { task.cancel() }
+        let end = Mutex<Result<Void, any Error>?>(nil)
+        Task(executorPreference: bed.executor) {
+            let result = await task.result
+            end.withLock { $0 = result }
+        }
+        await bed.settle()
+        for _ in 0..<300 where end.withLock({ $0 == nil }) { await bed.advance(by: .milliseconds(100)) }
+        switch end.withLock({ $0 }) {
+        case nil: throw Hang(instance: instance)
+        case .failure(is CancellationError) where !isGraceful: break
+        case let result?: try result.get()
+        }
     }
 
     func run(minutes: Int) async {

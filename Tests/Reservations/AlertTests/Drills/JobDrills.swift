@@ -1,61 +1,32 @@
 import RedisLocks
 import RedisLocksTesting
-import SuiteSupport
-import Synchronization
 import Testing
 
 @Suite("Drills for the alert on jobs", .timeLimit(.minutes(10)))
 struct JobDrills {
-    private struct Operator {
-        let locks: RedisLocks
-
-        func save(fence: Int64) async throws {}
-        func print(_ text: String) { #expect(text == "The run has succeeded") }
-
-        func repeatRun() async throws {
-            // begin: docs/reference/jobs-in-detail.md
-            let occurrence: Int64 = 1_767_225_600_000
-            // Wait for a run that is in progress, and for servers that fail.
-            let status = try await locks.withLock("report") { _ in try await locks.status(of: "report") }
-            let hasSucceeded = status.lastAttempt?.occurrence == occurrence && status.lastAttempt?.result == .succeeded
-            // If this occurrence was never recorded, the one before it must stay done.
-            if status.lastRun?.occurrence == occurrence, !hasSucceeded { try await locks.forgetLastRun(of: "report") }
-            let outcome = try await locks.runOnce("report", occurrence: occurrence, wait: .seconds(60)) { lease in
-                try await save(fence: lease.fencingToken)
-            }
-            switch outcome {
-            case .ran: print("The run has succeeded")
-            case .alreadyDone: print(hasSucceeded ? "It had succeeded before" : "A later run has started")
-            case .runningElsewhere: print("The lock is held, so try again later")
-            }
-            // end
-        }
-    }
-
-    @Test("The copy of the recipe has the same code as its page")
-    func copy() throws {
-        #expect(try RecipeCopies.expectCurrent(in: "JobDrills.swift") == 1)
-    }
-
     @Test(
-        "A monthly job alerts across a deployment, until the manual's code repeats its run",
-        arguments: [RunGuarantee.atMostOnce, .untilDone])
-    func failedRun(guarantee: RunGuarantee) async throws {
+        "A monthly job alerts across a deployment, until its run is repeated or dismissed",
+        arguments: [RunGuarantee.atMostOnce, .untilDone], [true, false])
+    func failedRun(guarantee: RunGuarantee, isRepeated: Bool) async throws {
         try await VirtualFleet.drill { fleet in
-            func job(in app: VirtualFleet.App) throws -> RedisLocks.JobService {
-                try app.locks.jobService(
+            func job(on locks: RedisLocks, isFixed: Bool = false) throws -> RedisLocks.JobService {
+                try locks.jobService(
                     "report", schedule: .monthly(day: 1, hour: 0, in: "UTC"), guarantee: guarantee,
                     startingDeadline: .seconds(60)
-                ) { _, _ in throw VirtualFleet.Trouble() }
+                ) { _, _ in if !isFixed { throw VirtualFleet.Trouble() } }
             }
-            try fleet.startTwo { [try job(in: $0)] }
+            try fleet.startTwo { [try job(on: $0.locks)] }
             await fleet.run(minutes: 2)
             for instance in ["a", "b"] { try await fleet.stop(instance) }
-            try fleet.startTwo { [try job(in: $0)] }
+            try fleet.startTwo { [try job(on: $0.locks)] }
             await fleet.run(minutes: 20)
             fleet.prometheus.expectFiring("RedisLocksJobFailing")
             #expect(fleet.log.entries(with: "has failed", "report", "1767225600000").contains { $0.level == .error })
-            try await fleet.bed.advanceUntilDone { try await Operator(locks: fleet.bed.locks).repeatRun() }
+            let report = try job(on: fleet.bed.locks, isFixed: isRepeated)
+            _ = try await fleet.bed.advanceUntilDone {
+                if isRepeated { return try await report.repeatRun(occurrence: 1_767_225_600_000) }
+                return try await report.dismissRun(occurrence: 1_767_225_600_000)
+            }
             await fleet.run(minutes: 7)
         }
     }

@@ -8,7 +8,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Where an alert advises `redislock run` or `redislock status`, its drill makes the same call through the library.
+/// `RemedyTests` of the command runs the `redislock` lines that these alerts advise.
 @Suite("Drills for the alerts on locks", .timeLimit(.minutes(10)))
 struct LockDrills {
     @Test("A lost lease is named in the log, and a longer ttl or hold prevents the next", arguments: [true, false])
@@ -48,12 +48,11 @@ struct LockDrills {
     }
 
     @Test(
-        "If no lock can be taken, a new client's attempt names the cause, also while processes are replaced",
+        "If no lock can be taken, the alert fires even while processes are replaced",
         arguments: [
-            (.unreachable, "no connection"), (.refuse("OOM command not allowed"), "OOM"),
-            (.refuse("NOPERM this user has no permissions"), "NOPERM"),
-        ] as [(Fault, String)])
-    func unavailable(fault: Fault, cause: String) async throws {
+            Fault.unreachable, .refuse("OOM command not allowed"), .refuse("NOPERM this user has no permissions"),
+        ])
+    func unavailable(fault: Fault) async throws {
         try await VirtualFleet.drill(allowing: ["RedisLocksNodeFailing"]) { fleet in
             try fleet.startTwo { [fleet.locking(in: $0)] }
             await fleet.run(minutes: 2)
@@ -67,10 +66,22 @@ struct LockDrills {
                 for instance in instances { try fleet.start(instance) { [fleet.locking(in: $0)] } }
             }
             fleet.prometheus.expectFiring("RedisLocksUnavailable")
-            let error = await #expect(throws: LockError.self) {
-                try await fleet.bed.advanceUntilDone { try await fleet.bed.locks.withLock("seat") { _ in } }
+            fleet.bed.nodes[0].heal()
+            await fleet.run(minutes: 6)
+        }
+    }
+
+    @Test("A single server that renews a leader's lease, but refuses every grant, raises the alert")
+    func renewsOnly() async throws {
+        try await VirtualFleet.drill(allowing: ["RedisLocksUnavailable"]) { fleet in
+            try fleet.start("a") { app in
+                let leader = try app.locks.leaderService("indexer") { _ in try await fleet.work(for: 86_400) }
+                return [leader, fleet.locking(in: app)]
             }
-            #expect(error?.description.contains(cause) == true, "\(error?.description ?? "")")
+            await fleet.run(minutes: 2)
+            fleet.bed.nodes[0].inject(.refuse("OOM command not allowed"), into: [.acquire])
+            await fleet.run(minutes: 13)
+            fleet.prometheus.expectFiring("RedisLocksNodeFailing")
             fleet.bed.nodes[0].heal()
             await fleet.run(minutes: 6)
         }

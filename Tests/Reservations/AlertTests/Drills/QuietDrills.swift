@@ -3,6 +3,7 @@ import RedisLocksTesting
 import ReservationStoreConformance
 import Reservations
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @Suite("Drills in which no alert may fire", .timeLimit(.minutes(10)))
@@ -45,6 +46,45 @@ struct QuietDrills {
             fleet.bed.nodes[0].restart()
             await fleet.run(minutes: 16)
             #expect(try await fleet.bed.locks.status(of: "sync").lastRun?.occurrence == 1_767_225_600_000 + 20 * 60_000)
+        }
+    }
+
+    @Test("A leader whose renewals are sometimes late")
+    func lateRenewals() async throws {
+        try await VirtualFleet.drill { fleet in
+            let app = try fleet.start("a") { app in
+                [try app.locks.leaderService("indexer") { _ in try await fleet.work(for: 86_400) }]
+            }
+            for _ in 0..<8 {
+                await fleet.run(minutes: 2)
+                fleet.bed.nodes[0].inject(.loseReply, into: [.extend], times: 1)
+            }
+            await fleet.run(minutes: 1)
+            try await waitUntil("the late renewals are counted") {
+                try app.metrics.expectCounter("redis_locks_renewals_total", [("outcome", "failed")]).totalValue == 8
+            }
+        }
+    }
+
+    @Test("A shutdown that hangs or throws fails a drill", arguments: [true, false])
+    func badShutdown(hangs: Bool) async throws {
+        struct Stubborn: Service {
+            let end: @Sendable () async throws -> Void
+
+            func run() async throws {
+                try await gracefulShutdown()
+                try await end()
+            }
+        }
+        try await VirtualFleet.drill { fleet in
+            let service = Stubborn {
+                if hangs { try await fleet.work(for: 86_400) } else { throw VirtualFleet.Trouble() }
+            }
+            try fleet.startTwo { _ in [service] }
+            await fleet.run(minutes: 1)
+            let error = await #expect(throws: (any Error).self) { try await fleet.stop("a") }
+            #expect(hangs ? error is VirtualFleet.Hang : error is VirtualFleet.Trouble)
+            await fleet.run(minutes: 1)
         }
     }
 

@@ -40,7 +40,7 @@ struct MessageTests {
         let unreachable: Set = [
             "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "maximumBlocking", "clientName",
             "shutdownGrace", "minimumValidity", "earlyWarning", "unsafePauseOnly", "unsafeOff", "restartGuard",
-            "takesLocks", "checkReady", "jobService",
+            "takesLocks", "checkReady", "jobService", "dismissRun",
         ]
         for setting in named.subtracting(unreachable) {
             #expect(Failure(.usage, "`\(setting)`").sentence.hasPrefix("--"), "\(setting)")

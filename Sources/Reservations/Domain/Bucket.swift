@@ -91,6 +91,7 @@ public struct Bucket: Hashable, Sendable, Codable {
         case .seat: return Self.flaw(of: label, called: Wording("The seat's label", korean: "좌석 번호"))
         case .night:
             guard CalendarDate(night) == nil else { return nil }
+            if let flaw = Stay.flaw(ofInterval: night) { return flaw }
             return Wording(
                 "\"\(night.prefix(32))\" is not a valid date. Use the form yyyy-mm-dd, such as 2026-12-24.",
                 korean: "'\(night.prefix(32))' 날짜를 2026-12-24 같은 형식으로 적어 주세요.")

@@ -55,6 +55,32 @@ public struct Line: Hashable, Sendable, Codable {
         }
         return lines
     }
+
+    /// Creates the lines for a stay from its arrival to its departure, one line for each night.
+    ///
+    /// ```swift
+    /// let stay = Line.stay("double-room", arrival: "2026-12-24", departure: "2026-12-27")  // Three nights.
+    /// let hold = try await service.reserve(stay, for: "guest-7", key: "click-1")
+    /// ```
+    ///
+    /// Each night counts towards ``ReservationLimits/linesPerRequest``.
+    ///
+    /// This method does not throw. If a date is invalid, or the departure is not from 1 to 1,000 nights after the arrival, it
+    /// returns a single invalid line. ``ReservationService`` then refuses the whole cart.
+    ///
+    /// - Parameters:
+    ///   - item: The name of the room type.
+    ///   - arrival: The date of the first night, in the ISO 8601 form `yyyy-mm-dd`.
+    ///   - departure: The day on which the guest leaves, in the same form. Its night is not part of the stay.
+    ///   - rooms: The number of rooms for each night. The default is 1.
+    /// - Returns: The lines in the order of their dates.
+    public static func stay(_ item: String, arrival: String, departure: String, rooms: Int = 1) -> [Line] {
+        guard let first = CalendarDate(arrival) else { return [Line(.night(item, arrival), quantity: rooms)] }
+        guard let last = CalendarDate(departure) else { return [Line(.night(item, departure), quantity: rooms)] }
+        let nights: [String] =
+            Stay(from: first, to: last)?.nights ?? [Stay.interval(arrival: arrival, departure: departure)]
+        return nights.map { Line(.night(item, $0), quantity: rooms) }
+    }
 }
 
 /// The validated lines of a request, merged into one line for each bucket and sorted by bucket.
@@ -86,11 +112,7 @@ public struct Cart: Hashable, Sendable {
             throw .invalid(
                 "/lines", "A reservation needs at least one line.", korean: "예약할 상품을 하나 이상 선택해 주세요.")
         }
-        guard lines.count <= limits.linesPerRequest else {
-            throw .invalid(
-                "/lines", "The request has \(lines.count) lines; at most \(limits.linesPerRequest) are allowed.",
-                korean: "한 번에 \(limits.linesPerRequest)건까지 요청할 수 있는데 \(lines.count)건을 요청하셨습니다.")
-        }
+        guard lines.count <= limits.linesPerRequest else { throw .tooManyLines(lines, maximum: limits.linesPerRequest) }
         var quantities: [Bucket: Int] = [:]
         for (index, line) in lines.enumerated() {
             if let flaw = line.bucket.flaw { throw .invalid("/lines/\(index)/bucket", flaw) }

@@ -29,6 +29,41 @@ extension ReservationError {
         .invalid(pointer, wording.english, korean: wording.korean)
     }
 
+    /// A guest has asked for nights, and knows nothing of lines.
+    static func tooManyLines(_ lines: [Line], maximum: Int) -> ReservationError {
+        let nights: Int = lines.count { $0.bucket.kind == .night }
+        guard nights > 0 else {
+            return .invalid(
+                "/lines", "The request has \(lines.count) lines; at most \(maximum) are allowed.",
+                korean: "한 번에 \(maximum)건까지 요청할 수 있는데 \(lines.count)건을 요청하셨습니다.")
+        }
+        // `Line.stay` cuts a longer stay off.
+        let isCutOff: Bool = nights > Stay.maximumNights
+        var asked = Wording("\(nights) \(nights == 1 ? "night" : "nights")", korean: "\(nights)박")
+        if isCutOff { asked = Wording("more than 1,000 nights", korean: "1,000박 이상") }
+        let roomTypes: Int = Set(lines.filter { $0.bucket.kind == .night }.map(\.bucket.item)).count
+        if roomTypes > 1 {
+            asked = Wording(
+                "\(asked.english) in all for \(roomTypes) room types", korean: "객실 \(roomTypes)종류에 걸쳐 \(asked.korean)")
+        }
+        let others: Int = lines.count - nights
+        if others > 0 {
+            asked = asked.appending(
+                " and \(others) other \(others == 1 ? "item" : "items")", korean: "과 다른 상품 \(others)건")
+        }
+        return .invalid(
+            "/lines", "The request has \(asked.english); at most \(maximum) can be reserved at once.",
+            korean: "한 번에 모두 \(maximum)건까지 예약할 수 있는데 \(asked.korean)을 요청하셨습니다.")
+    }
+
+    /// This refusal of a change or an exchange, whose shortfalls count only the units beyond those of `lines`.
+    func keeping(_ lines: [Line]) -> ReservationError {
+        guard case .outOfStock(let shortfalls) = code else { return self }
+        var error: ReservationError = self
+        error.keptUnits = shortfalls.map { shortfall in lines.first { $0.bucket == shortfall.bucket }?.quantity ?? 0 }
+        return error
+    }
+
     static func tooManyBuckets(_ count: Int, maximum: Int, strategy: String) -> ReservationError {
         .invalid(
             "/lines",

@@ -294,9 +294,11 @@ public struct ReservationError: Error, Sendable {
     /// The hold that has replaced the one for which ``ReservationService/applyPayment(_:to:for:)`` was called, if that is
     /// still held. Otherwise it is `nil`.
     ///
-    /// Apply the payment to this hold **only if it covers this hold's price**, because the buyer has changed the cart.
-    /// Otherwise ask again after ``retryAfter``.
+    /// The buyer has changed the cart, so apply the payment to this hold **only if what was paid for the old hold covers it**.
+    /// After `sold`, refund the difference, once. Otherwise ask again after ``retryAfter``.
     public internal(set) var heldSuccessor: ReservationID?
+    /// For each shortfall of a change or an exchange, the units of its bucket that the buyer already has.
+    var keptUnits: [Int] = []
     /// Whether the request stayed in its waiting line although this call ended, for example because another task waits
     /// for it.
     var keepsPlace = false

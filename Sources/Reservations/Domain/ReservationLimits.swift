@@ -118,9 +118,11 @@ extension ReservationLimits {
 
     func check(hold ttl: Duration) throws(ReservationError) {
         guard ttl >= minimumHold, ttl <= maximumHold else {
+            let text: (Duration) -> String = EnglishSentences.exactText
             throw .invalid(
                 "/ttl",
-                "The hold's duration is \(ttl); it must be from \(minimumHold) to \(maximumHold).",
+                "The hold's duration is \(text(ttl)); it must be from \(text(minimumHold)) (`minimumHold`) to "
+                    + "\(text(maximumHold)) (`maximumHold`).",
                 korean: "예약 시간은 \(KoreanSentences.text(minimumHold))부터 "
                     + "\(KoreanSentences.text(maximumHold))까지 가능합니다.")
         }

@@ -16,6 +16,7 @@ extension ReservationError {
         var named = ReservationError(
             code.renaming { item in title(item) ?? item }, message, retryAfter: retryAfter, attempts: attempts)
         named.heldSuccessor = heldSuccessor
+        named.keptUnits = keptUnits
         return named.sentence(in: language)
     }
 }

@@ -39,6 +39,10 @@ extension ReservationError {
     public func sentence(in tag: String) -> String {
         sentence(in: Language(tag: tag))
     }
+
+    fileprivate func describe(_ shortfalls: [Shortfall], by sentence: (Shortfall, _ kept: Int) -> String) -> String {
+        zip(shortfalls, keptUnits + shortfalls.map { _ in 0 }).map(sentence).joined(separator: " ")
+    }
 }
 
 extension Duration {
@@ -52,7 +56,7 @@ extension Duration {
 enum EnglishSentences {
     static func sentence(for error: ReservationError) -> String {
         switch error.code {
-        case .outOfStock(let shortfalls): shortfalls.map(sentence).joined(separator: " ")
+        case .outOfStock(let shortfalls): error.describe(shortfalls, by: sentence)
         case .seatUnavailable(let conflicts, let yours, let alternatives): seats(conflicts, yours, alternatives)
         case .unknownBucket(let bucket): "We do not offer \(name(bucket))."
         case .busy where error.heldSuccessor != nil:
@@ -105,10 +109,15 @@ enum EnglishSentences {
         }
     }
 
-    private static func sentence(for shortfall: ReservationError.Shortfall) -> String {
+    private static func sentence(for shortfall: ReservationError.Shortfall, kept: Int) -> String {
         let bucket = name(shortfall.bucket)
         var parts: [String] = []
-        if shortfall.available > 0 {
+        if kept > 0 {
+            let rest: String = shortfall.available > 0 ? "only \(shortfall.available) more" : "no more"
+            parts.append(
+                "You asked for \(kept + shortfall.requested) of \(bucket) instead of \(kept), but you can have \(rest) right now."
+            )
+        } else if shortfall.available > 0 {
             parts.append("You asked for \(shortfall.requested) of \(bucket); \(shortfall.available) left.")
         } else if shortfall.heldByOthers > 0 || shortfall.heldByHolder > 0 {
             parts.append("You asked for \(shortfall.requested) of \(bucket); none are available right now.")
@@ -153,6 +162,19 @@ enum EnglishSentences {
     static func text(_ duration: Duration) -> String {
         let seconds = max(1, duration.wholeSeconds)
         if seconds >= 3 * 86_400 { return "\(seconds / 86_400) days" }
+        return hoursAndLess(seconds)
+    }
+
+    /// Does not round, so that a value never looks like the limit that it breaks.
+    static func exactText(_ duration: Duration) -> String {
+        let seconds: Int = duration.wholeSeconds
+        guard seconds > 0, duration == .seconds(seconds) else { return "\(duration)" }
+        guard seconds >= 2 * 86_400 else { return hoursAndLess(seconds) }
+        return ["\(seconds / 86_400) days", hoursAndLess(seconds % 86_400)].filter { !$0.isEmpty }.joined(
+            separator: " ")
+    }
+
+    private static func hoursAndLess(_ seconds: Int) -> String {
         let parts = [(seconds / 3_600, "h"), (seconds % 3_600 / 60, "min"), (seconds % 60, "s")]
         return parts.filter { $0.0 > 0 }.map { "\($0.0) \($0.1)" }.joined(separator: " ")
     }
@@ -163,7 +185,7 @@ enum EnglishSentences {
 enum KoreanSentences {
     static func sentence(for error: ReservationError) -> String {
         switch error.code {
-        case .outOfStock(let shortfalls): shortfalls.map(sentence).joined(separator: " ")
+        case .outOfStock(let shortfalls): error.describe(shortfalls, by: sentence)
         case .seatUnavailable(let conflicts, let yours, let alternatives): seats(conflicts, yours, alternatives)
         case .unknownBucket(let bucket): "\(name(bucket)) 상품을 찾을 수 없습니다."
         case .busy where error.heldSuccessor != nil: "예약이 변경되어 결제가 적용되지 않았습니다. 현재 예약 내역을 확인해 주세요."
@@ -209,10 +231,13 @@ enum KoreanSentences {
         }
     }
 
-    private static func sentence(for shortfall: ReservationError.Shortfall) -> String {
+    private static func sentence(for shortfall: ReservationError.Shortfall, kept: Int) -> String {
         var parts: [String] = []
         let request = "\(name(shortfall.bucket)) \(shortfall.requested)개를 요청하셨으나"
-        if shortfall.available > 0 {
+        if kept > 0 {
+            let rest: String = shortfall.available > 0 ? "\(shortfall.available)개만 더 예약할 수 있습니다" : "더 예약할 수 없습니다"
+            parts.append("\(name(shortfall.bucket)) \(kept)개를 \(kept + shortfall.requested)개로 늘리려 하셨으나 지금은 \(rest).")
+        } else if shortfall.available > 0 {
             parts.append("\(request) \(shortfall.available)개만 남아 있습니다.")
         } else if shortfall.heldByOthers > 0 || shortfall.heldByHolder > 0 {
             parts.append("\(request) 지금 비어 있는 수량이 없습니다.")

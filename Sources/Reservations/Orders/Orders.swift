@@ -124,7 +124,7 @@ public struct Orders: Sendable {
                 }
                 if let refusal = waitingLineRefusal(of: cart, after: old) { throw refusal }
             }
-            return try await resolver.run(.exchange, on: old.id, seats: cart.seats) {
+            return try await resolver.run(.exchange, on: old.id, seats: cart.seats, kept: old.lines) {
                 (id) async throws(StoreError) in
                 try await store.exchange(
                     Replacement(
@@ -234,7 +234,7 @@ public struct Orders: Sendable {
     ) async throws(ReservationError) -> Reservation {
         let store = try caller.store(as: (any OrderStore).self)
         return try await resolver.run(
-            isReturn ? .partialReturn : .change, on: old.id, seats: cart.seats,
+            isReturn ? .partialReturn : .change, on: old.id, seats: cart.seats, kept: old.lines,
             onlyRepeating: cart.lines.isEmpty ? request.name : nil
         ) {
             (id) async throws(StoreError) in
@@ -261,6 +261,31 @@ public struct Orders: Sendable {
     ///   common errors that ``ReservationService`` lists.
     public func reservation(_ id: ReservationID) async throws(ReservationError) -> Reservation {
         try await service.status(id, holder: nil)
+    }
+
+    /// Returns all reservations of an order, oldest first.
+    ///
+    /// ```swift
+    /// let history = try await service.orders.history(of: hold.id, for: "buyer-7")
+    /// print(history[0].createdAt, history[history.count - 1].state)  // When the order began, and what has become of it.
+    /// ```
+    ///
+    /// A reservation that was replaced looks cancelled, returned or expired, so only the last one shows the order's state.
+    /// An expired hold and its late sale are two elements. The call works with any ``ReservationStore``, and reads the
+    /// reservations one by one.
+    ///
+    /// - Parameters:
+    ///   - id: the id of any reservation of the order.
+    ///   - holder: the buyer who owns the order.
+    /// - Returns: at least one reservation.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/notFound`` if the reservation does not exist or belongs to another holder.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder is invalid.
+    public func history(of id: ReservationID, for holder: String) async throws(ReservationError) -> [Reservation] {
+        try limits.check(holder: holder, key: nil)
+        return try await caller.withDeadline("history") { () async throws(ReservationError) in
+            try await OrderHistory(caller: caller, holder: holder).reservations(around: id)
+        }
     }
 
     /// Searches for reservations, one page at a time.

@@ -516,6 +516,34 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
+    /// Reads the stock of a room type for each night of a stay.
+    ///
+    /// ```swift
+    /// let nights = try await service.availability(of: "double-room", arrival: "2026-12-24", departure: "2026-12-27")
+    /// print(nights.map(\.available).min() ?? 0)  // The rooms that are free for the whole stay.
+    /// ```
+    ///
+    /// - Parameters:
+    ///   - item: the name of the room type.
+    ///   - arrival: the date of the first night, in the ISO 8601 form `yyyy-mm-dd`.
+    ///   - departure: the day on which the guest leaves, in the same form. Its night is not part of the stay.
+    /// - Returns: one state for each night, in the order of their dates. A night without stock has the capacity 0.
+    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the name or a date is invalid, or the departure is not from 1 to
+    ///   1,000 nights after the arrival. It can also throw the common errors that ``ReservationService`` lists.
+    public func availability(
+        of item: String, arrival: String, departure: String
+    ) async throws(ReservationError) -> [BucketState] {
+        try limits.check(item: item)
+        let nights: [Bucket] = try Stay(of: item, arrival: arrival, departure: departure).nights.map {
+            .night(item, $0)
+        }
+        let stocked: [BucketState] = try await caller.query("availability") { [store] () async throws(StoreError) in
+            try await store.states(of: nights)
+        }
+        let states = Dictionary(stocked.map { ($0.bucket, $0) }) { first, _ in first }
+        return nights.map { states[$0] ?? BucketState(bucket: $0, capacity: 0, held: 0, sold: 0, version: 0, fence: 0) }
+    }
+
     // MARK: For buyers in waiting lines
 
     /// Requests a hold, and returns a ticket instead of waiting if the cart has a waiting line.

@@ -70,15 +70,20 @@ final class Resolver: Sendable {
 
     /// - Parameters:
     ///   - seats: those that a change asks for. Alternatives are offered for them.
+    ///   - kept: the lines that a change begins with, for the sentence of its refusal.
     ///   - request: if given, a reservation that another request has ended in the same way is a conflict, not a repetition.
     ///     Otherwise two partial returns of the last units would both be refunded.
     func run(
-        _ operation: Operation, on id: ReservationID, seats: [Bucket] = [], hasKey: Bool = true,
+        _ operation: Operation, on id: ReservationID, seats: [Bucket] = [], kept: [Line] = [], hasKey: Bool = true,
         onlyRepeating request: RequestName? = nil,
         _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
     ) async throws(ReservationError) -> Reservation {
-        try await decide(operation, on: id, seats: seats, hasKey: hasKey, onlyRepeating: request) { id, _ in
-            await .alone { () async throws(StoreError) in try await body(id) }
+        do {
+            return try await decide(operation, on: id, seats: seats, hasKey: hasKey, onlyRepeating: request) { id, _ in
+                await .alone { () async throws(StoreError) in try await body(id) }
+            }
+        } catch {
+            throw error.keeping(kept)
         }
     }
 

@@ -7,7 +7,7 @@ extension StoreConformance {
         ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
             + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all + ExchangeChecks.all
             + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all + TotalsChecks.all + PaymentChecks.all
-            + ConsumerChecks.all
+            + ConsumerChecks.all + HistoryChecks.all
     }
 
     /// The checks of the best seats and of windows of sale that must pass under each strategy.

@@ -16,7 +16,7 @@ struct SpellingTests {
         ("1-45", "01.01.1945"),
         ("MAR1", "Mar-01"), ("1-2-3", "1/2/2003"), ("2031-03-04", "3/4/2031"), ("19:30", "7:30:00 PM"),
         ("1 A", "1:00 AM"),
-        ("true", "TRUE"), ("가1", "?1"), ("É1", "Ã‰1"), ("80", "'80"), ("4006381333931", "4.006381e+12"),
+        ("true", "TRUE"), ("가1", "?1"), ("É1", "Ã‰1"), ("4006381333931", "4.006381e+12"),
         ("4006381333931", "4.00638133393E+012"),
         ("4006381333931", "4.006E12"), ("12345678901234567890", "1.2345678901234567e+19"),
         ("12345678901234567890", "12345678901234567168"), ("1A", "'1A"),
@@ -24,6 +24,35 @@ struct SpellingTests {
 
     private static func files(with id: String) -> [String] {
         ["item,capacity\n\"\(id)\",1", "item,seat\ncoach,\"\(id)\""]
+    }
+
+    private func items(of shop: TestShop) async throws -> [String] {
+        try await shop.service.inventory.items().map(\.terms.item)
+    }
+
+    @Test(
+        "An apostrophe before a number is not part of an item's id, unless an export has protected it",
+        arguments: [
+            ("'10452", "10452"), ("'0042", "0042"), ("'7", "7"), ("'12.5", "12.5"), ("'4006381333931", "4006381333931"),
+            ("''10452", "'10452"), ("'90s", "'90s"),
+        ])
+    func markedNumber(cell: String, id: String) async throws {
+        let shop = try await TestShop()
+        let file = "item,capacity\n\(cell),5"
+        try await shop.load(file)
+        #expect(try await items(of: shop) == [id])
+        #expect(try await shop.load(file).last?.hasPrefix("Nothing to change") == true)
+    }
+
+    @Test(
+        "A store that has a number with its apostrophe keeps using that item",
+        arguments: [["'10452"], ["'10452", "10452"]])
+    func storedApostrophe(ids: [String]) async throws {
+        let shop = try await TestShop()
+        try await shop.service.inventory.set(ids.map { StockLevel(.counted($0), capacity: 1) }, actor: "test")
+        try await shop.load("item,capacity\n'10452,5")
+        #expect(try await items(of: shop).sorted() == ids)
+        #expect(try await shop.service.allBuckets(of: "'10452").map(\.capacity) == [5])
     }
 
     @Test(

@@ -46,7 +46,9 @@ struct IDMatcher {
         for text in [plain, cell] {
             if let id = stored.firstIndex(of: text).map({ stored[$0] }) ?? storedByTidyText[text] { return id }
         }
-        return plain
+        // Shopify's export puts an apostrophe before every number, and ours only before those at risk.
+        let isMarkedNumber: Bool = column == .item && cell.hasPrefix("'") && CellText.isDigits(cell.dropFirst())
+        return isMarkedNumber ? id(in: String(cell.dropFirst())) : plain
     }
 
     func isStored(_ id: String) -> Bool { stored.contains(id) }

@@ -31,7 +31,8 @@ public struct Accounts: Sendable {
 
 public func save(fence: Int64) async throws {}
 public func currentPassword() async throws -> String { fatalError() }
-public func refundOnce(_ payment: String, forCartOf hold: ReservationID) async throws {}
+public func refundOnce(_ payment: String, forCartOf hold: ReservationID, amount: Int? = nil) async throws {}
+public func price(of lines: [Line]) -> Int { fatalError() }
 public func askStaff(_ payment: String, _ reference: String?) async throws {}
 public func sendReceipt(for sale: Reservation, idempotencyKey: String) async throws {}
 public func setAside(_ sale: Reservation) async throws {}

@@ -98,7 +98,8 @@ final class ConsumerReporter: Sendable {
         case .event:
             """
             A consumer of the feed is stalled at an event: check that the lock's holder is alive, and why its handler \
-            is slow or fails. If the event can never be handled, skip it with `moveConsumer`
+            is slow or fails. If this store is a copy, the holder may be the original's consumer, so rule that out first. \
+            If the event can never be handled, skip it with `moveConsumer`
             """
         case .unwritableBookmark:
             """

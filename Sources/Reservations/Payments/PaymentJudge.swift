@@ -70,7 +70,8 @@ struct PaymentJudge {
         var error: ReservationError = ReservationError(
             .busy,
             "The hold was changed to \(successor.id), which this payment can still buy, so there is no verdict yet. "
-                + "Apply the payment to that hold only if it covers its price, or ask again in \(seconds) s.",
+                + "Apply the payment to that hold only if what was paid for the old hold covers it, and after `sold`, "
+                + "refund the difference once. Otherwise ask again in \(seconds) s.",
             retryAfter: .seconds(seconds))
         error.heldSuccessor = successor.id
         return error

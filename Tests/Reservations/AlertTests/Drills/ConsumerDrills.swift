@@ -35,11 +35,17 @@ struct ConsumerDrills {
             let next = try #require(try await service.feed.status(ofConsumer: "receipts")?.oldestWaitingEvent)
             #expect(!fleet.log.entries(with: "is stalled at an event", next.bookmark, "holder", "process ").isEmpty)
             // begin: docs/reference/orders.md
-            if let status = try await service.feed.status(ofConsumer: "receipts"), let event = status.oldestWaitingEvent
-            {
+            func skip(_ named: String) async throws -> Bool {
+                guard let status = try await service.feed.status(ofConsumer: "receipts"),
+                    let event = status.oldestWaitingEvent,
+                    "\(event.kind.rawValue) \(event.bookmark)" == named
+                else { return false }
                 try await service.feed.moveConsumer("receipts", from: status.bookmark, to: event.bookmark)
+                return true
             }
             // end
+            let warning = try #require(fleet.log.entries(with: "is stalled at an event").last)
+            #expect(try await skip("\(warning.metadata["event"] ?? "")"))
             await fleet.run(minutes: 1)
         }
     }

@@ -78,13 +78,31 @@ struct ShopRecipeTests {
                 try await old.service.cancel(holds[0], for: "ann")
                 try await old.service.confirm(holds[1], for: "ann", key: "order-1")
                 try fleet.restartStore()
-                await #expect(throws: ShopRecipes.ProviderIsDown.self) { try await old.paid("p", for: holds) }
+                let failures = await old.paid("p", for: holds).filter { $0.value is ShopRecipes.ProviderIsDown }
+                #expect(Set(failures.keys) == [holds[0], holds[1]])
                 #expect(try await old.service.status(holds[2], for: "ann").reference == "p")
                 return old
             }
-            await #expect(throws: ReservationError.self) { try await stopped.paid("p", for: holds) }
-            try await fleet.process { try await $0.paid("p", for: holds) }
+            #expect(await stopped.paid("p", for: holds).values.count { $0 is ReservationError } == 3)
+            #expect(try await fleet.process { await $0.paid("p", for: holds) }.isEmpty)
             #expect(fleet.providers.done.filter { $0 != "receipt ann" } == ["ask order-1", "refund \(holds[0])"])
+        }
+    }
+
+    @Test("The webhook reports the successor of each changed cart")
+    func successors() async throws {
+        try await withFleet { fleet in
+            try await fleet.process { shop in
+                var successors: [ReservationID: ReservationID] = [:]
+                for key in ["first", "second"] {
+                    let hold = try await shop.service.reserve(shirt, for: "ann", key: key)
+                    successors[hold.id] = try await shop.service.orders.change(
+                        hold.id, to: shirt + shirt, for: "ann", key: "more"
+                    ).id
+                }
+                let failures = await shop.paid("p", for: Array(successors.keys))
+                #expect(failures.compactMapValues { ($0 as? ReservationError)?.heldSuccessor } == successors)
+            }
         }
     }
 

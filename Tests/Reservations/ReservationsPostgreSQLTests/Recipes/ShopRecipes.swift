@@ -29,8 +29,8 @@ struct ShopRecipes: Sendable {
     let buyer = "ann"
 
     // begin: docs/reservations.md
-    func paid(_ payment: String, for holds: [ReservationID]) async throws {
-        var failure: (any Error)?
+    func paid(_ payment: String, for holds: [ReservationID]) async -> [ReservationID: any Error] {
+        var failures: [ReservationID: any Error] = [:]
         for hold in holds {
             do {
                 switch try await service.applyPayment(payment, to: hold, for: buyer) {
@@ -39,10 +39,10 @@ struct ShopRecipes: Sendable {
                 case .alreadySold(let sale): try await askStaff(payment, sale.reference)
                 }
             } catch {
-                failure = error  // Continue, so that the other holds do not expire meanwhile.
+                failures[hold] = error  // Continue, so that the other holds do not expire meanwhile.
             }
         }
-        if let failure { throw failure }
+        return failures
     }
     // end
 

@@ -57,6 +57,26 @@ struct ConsumerAdviceTests {
         }
     }
 
+    @Test("A copy of a store is told of the original's leader before it is told to skip")
+    func copiedStore() async throws {
+        try await ConsumerFleet.with { original, bed in
+            try await ConsumerFleet.with(on: bed) { copy in
+                _ = try await original.start()
+                await bed.advance(by: .seconds(2))
+                let position = try #require(try await original.store.position(ofConsumer: "mail"))
+                _ = try await copy.store.save(position, ofConsumer: "mail", replacing: nil, requiring: nil)
+                try await copy.hold("ann")
+                let starving = try await copy.start()
+                await bed.advance(by: .seconds(37))
+                let warning = try #require(starving.warnings(with: "is stalled").first)
+                #expect("\(warning.message)".contains(/is a copy.*original.*skip it/))
+                let renamed = try await copy.start("post", from: .bookmark("\(warning.metadata["bookmark"] ?? "")"))
+                await bed.advance(by: .seconds(2))
+                #expect(renamed.handled.withLock { $0 } == ["ann"])
+            }
+        }
+    }
+
     @Test("A holder that does not renew its lock is not taken for another store's consumer")
     func killedLeader() async throws {
         try await ConsumerFleet.with { fleet, bed in
@@ -144,46 +164,6 @@ struct ConsumerAdviceTests {
             await bed.advance(by: .seconds(10))
             #expect(fleet.handled == ["ann"])
         }
-    }
-
-    /// The code of docs/reference/orders.md.
-    private func replayLastHour(of service: ReservationService) async throws -> Bool {
-        func replay(from isFirst: (ReservationEvent) -> Bool) async throws -> Bool {
-            var bookmark = "0"
-            while case let events = try await service.feed.page(after: bookmark, limit: 1_000).events,
-                let last = events.last
-            {
-                guard let first = events.firstIndex(where: isFirst) else {
-                    bookmark = last.bookmark
-                    continue
-                }
-                // If the consumer has not come this far, a move would skip events.
-                guard let status = try await service.feed.status(ofConsumer: "receipts"),
-                    events[first].cursor < status.oldestWaitingEvent?.cursor ?? .max
-                else { return false }
-                let before = events[..<first].last?.bookmark ?? bookmark
-                try await service.feed.moveConsumer("receipts", from: status.bookmark, to: before)
-                return true
-            }
-            return false
-        }
-        return try await replay { $0.at >= Date.now - 3600 }
-    }
-
-    @Test("The manual's replay goes back to a time, and never skips a waiting event", arguments: [true, false])
-    func replay(isCaughtUp: Bool) async throws {
-        let now = Mutex(Date.now - 7_200)
-        let store = InMemoryReservationStore { now.withLock { $0 } }
-        let service = try ReservationService(store: store)
-        try await store.stock(.counted("a"), 9)
-        try await service.confirm(service.reserve([Line(.counted("a"))], for: "ann").id, for: "ann")
-        now.withLock { $0 = .now }
-        _ = try await service.reserve([Line(.counted("a"))], for: "bob")
-        let position = ConsumerPosition(bookmark: isCaughtUp ? try await service.feed.page().bookmark : "0", token: 0)
-        _ = try await store.save(position, ofConsumer: "receipts", replacing: nil, requiring: nil)
-        #expect(try await replayLastHour(of: service) == isCaughtUp)
-        let status = try await service.feed.status(ofConsumer: "receipts")
-        #expect(status?.oldestWaitingEvent?.actor == (isCaughtUp ? "bob" : "ann"))
     }
 
     @Test("In an outage, the sweeper's and the consumer's own calls are not logged as refused requests")

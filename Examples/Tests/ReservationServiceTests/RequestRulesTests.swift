@@ -46,7 +46,7 @@ struct RequestRulesTests {
             }
             for ttl in [0, 1, 7_200, 86_401, .max - 1_023] {
                 let answer = try await service.hold("{\"item\":\"poster\"}", as: buyer, ttl: ttl)
-                #expect(answer.status == 422 && answer.text.contains("from 2.0 seconds to 3600.0 seconds"))
+                #expect(answer.status == 422 && answer.text.contains("from 2 s (`minimumHold`) to 1 h (`maximumHold`)"))
             }
             let held = try await service.hold("{\"item\":\"poster\"}", as: buyer)
             let extended = try await service.send(

@@ -226,7 +226,8 @@ extension ReservationError {
         if let next = reservation.replacedBy, reservation.state != .expired {
             return ReservationError(
                 .alreadyChanged(to: next),
-                "Reservation \(reservation.id) was replaced by reservation \(next). Use that id.",
+                "Reservation \(reservation.id) was replaced by reservation \(next). Use that id. "
+                    + "Its lines may differ, so first check that your payment or change still fits them.",
                 attempts: attempts)
         }
         let time = reservation.resolvedAt ?? reservation.expiresAt

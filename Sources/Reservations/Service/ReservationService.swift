@@ -528,6 +528,7 @@ public final class ReservationService: Service, Sendable {
     ///   - arrival: the date of the first night, in the ISO 8601 form `yyyy-mm-dd`.
     ///   - departure: the day on which the guest leaves, in the same form. Its night is not part of the stay.
     /// - Returns: one state for each night, in the order of their dates. A night without stock has the capacity 0.
+    ///   The states do not show whether the item is closed, which ``Inventory/totals(of:)`` does.
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the name or a date is invalid, or the departure is not from 1 to
     ///   1,000 nights after the arrival. It can also throw the common errors that ``ReservationService`` lists.
     public func availability(

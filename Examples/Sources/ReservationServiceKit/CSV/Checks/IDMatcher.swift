@@ -19,6 +19,7 @@ struct IDMatcher {
     /// Finds ids that a program has stored with characters that `CellText.tidy` removes or replaces.
     private let storedByTidyText: [String: String]
     private let allowsSimilar: Bool
+    private let marksNumbers: Bool
     private var listed: Set<String> = []
     /// The first row of each new id, by its spelling.
     private var newIDs: [String: (id: String, row: Int)] = [:]
@@ -30,7 +31,9 @@ struct IDMatcher {
         for value in reading.relatives { readings.byRelative[value, default: []].append((id, reading.form)) }
     }
 
-    init(_ column: StockColumn, stored: [String], cells: [String], allowsSimilar: Bool) {
+    /// - Parameter marksNumbers: whether the file may have an apostrophe before every number, as Shopify's export does.
+    init(_ column: StockColumn, stored: [String], cells: [String], allowsSimilar: Bool, marksNumbers: Bool = false) {
+        self.marksNumbers = marksNumbers
         self.column = column
         self.stored = Set(stored)
         storedByTidyText = Dictionary(
@@ -46,8 +49,7 @@ struct IDMatcher {
         for text in [plain, cell] {
             if let id = stored.firstIndex(of: text).map({ stored[$0] }) ?? storedByTidyText[text] { return id }
         }
-        // Shopify's export puts an apostrophe before every number, and ours only before those at risk.
-        let isMarkedNumber: Bool = column == .item && cell.hasPrefix("'") && CellText.isDigits(cell.dropFirst())
+        let isMarkedNumber: Bool = marksNumbers && cell.hasPrefix("'") && CellText.isDigits(cell.dropFirst())
         return isMarkedNumber ? id(in: String(cell.dropFirst())) : plain
     }
 

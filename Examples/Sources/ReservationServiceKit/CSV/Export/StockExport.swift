@@ -3,7 +3,7 @@
 /// Writes capacities and terms as a stock file. Importing that file again changes nothing.
 package struct StockExport {
     /// The columns for windows of sale and for layouts are added if any item has one.
-    private static let columns: [StockColumn] = [.item, .name, .seat, .night, .capacity, .limit, .strategy]
+    static let columns: [StockColumn] = [.item, .name, .seat, .night, .capacity, .limit, .strategy]
 
     private let store: any ReservationStore
     private let service: ReservationService

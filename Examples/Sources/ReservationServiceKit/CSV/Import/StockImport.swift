@@ -65,8 +65,11 @@ package struct StockImport {
 
     private func compare(hasSwept: Bool = false) async throws -> [ItemUpdate] {
         let stored = try await StoredItems(store, service)
+        // A verbatim export writes the id '10452 just as Shopify writes 10452.
+        let isOwnExport: Bool = StockExport.columns.allSatisfy(file.header.has)
         var items = IDMatcher(
-            .item, stored: stored.ids, cells: file.rows.map(\.bucket.item), allowsSimilar: options.allowsSimilarIDs)
+            .item, stored: stored.ids, cells: file.rows.map(\.bucket.item), allowsSimilar: options.allowsSimilarIDs,
+            marksNumbers: !isOwnExport)
         var refusal = file.refusal
         var updates: [ItemUpdate] = []
         let groups = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }

@@ -25,6 +25,7 @@ public final class LockTestBed: Sendable {
     package let time: ManualTime
     private let configuration: RedisLocks.Configuration
     private let logger: Logger
+    package let watchdog: StandstillWatchdog
     private let otherClients = OutlinedMutex<[RedisLocks]>([])
     private let wallClocks: OutlinedMutex<[ObjectIdentifier: WallClock]>
 
@@ -67,6 +68,8 @@ public final class LockTestBed: Sendable {
         let wallClock: WallClock = WallClock()
         var runtime = Self.runtime(time, clock(time), wallClock, nodes)
         runtime.hasRivals = hasRivals
+        watchdog = StandstillWatchdog(time)
+        runtime.waitObserver = watchdog
         locks = try RedisLocks(nodes: count, configuration: configuration, logger: logger, runtime: runtime)
         wallClocks = OutlinedMutex([ObjectIdentifier(locks): wallClock])
         self.time = time
@@ -110,6 +113,7 @@ public final class LockTestBed: Sendable {
     package func makeClient(adapting adapt: (inout LockRuntime) -> Void) throws -> RedisLocks {
         let wallClock: WallClock = WallClock()
         var runtime = Self.runtime(time, time, wallClock, nodes)
+        runtime.waitObserver = watchdog
         adapt(&runtime)
         runtime.endsReactor = false
         let client = try RedisLocks(nodes: nodes.count, configuration: configuration, logger: logger, runtime: runtime)

@@ -30,6 +30,8 @@ package struct LockRuntime: Sendable {
     /// Whether successful renewals and pipelined releases are reported. There may be thousands a second, and each
     /// report would wake a thread.
     package var tellsOfSuccess = true
+    /// Only a test bed has one.
+    package var waitObserver: (any WaitObserver)?
 
     package init(
         reactor: Reactor,

@@ -128,7 +128,9 @@ package actor LockEngine {
         let jobs = runtime.jobs
         switch job {
         case .acquire(let request, let completion):
+            let endWait: (() -> Void)? = observeWait(for: request.terms.names)
             let answer = { [waiting] (result: AcquireResult) in
+                endWait?()
                 waiting.count.wrappingSubtract(1, ordering: .relaxed)
                 jobs.afterIteration { completion(result) }
             }
@@ -136,8 +138,12 @@ package actor LockEngine {
                 return answer(.failed(shutdownCause.error(for: request.terms.nameStrings)))
             }
             session.admit(request, completion: answer)
-        case .release(let id, _, _, .confirmed, let completion):
-            let answer = { (result: ReleaseResult) in jobs.afterIteration { completion(result) } }
+        case .release(let id, let lease, _, .confirmed, let completion):
+            let endWait: (() -> Void)? = observeWait(for: lease.names)
+            let answer = { (result: ReleaseResult) in
+                endWait?()
+                jobs.afterIteration { completion(result) }
+            }
             guard let session else { return answer(.notHeld) }
             if let known = session.release(id, later: answer) { answer(known) }
         case .release(let id, let lease, let began, .pipelined, let completion):
@@ -156,12 +162,21 @@ package actor LockEngine {
             guard let session = open() else {
                 return completion(.failure(shutdownCause.error(for: request.terms.nameStrings)))
             }
-            session.handles.admit(request, releases: releases) { result in jobs.afterIteration { completion(result) } }
+            let endWait: (() -> Void)? = observeWait(for: request.terms.names)
+            session.handles.admit(request, releases: releases) { result in
+                endWait?()
+                jobs.afterIteration { completion(result) }
+            }
         case .leader(let name, let question, let id, let completion):
             guard let session = open() else { return completion(.failure(shutdownCause.error(for: [name.string]))) }
             session.observers.add(id, name, question) { answer in jobs.afterIteration { completion(answer) } }
         case .cancel(let id): session?.cancel(id)
         }
+    }
+
+    private func observeWait(for names: [LockName]) -> (() -> Void)? {
+        guard let observer = runtime.waitObserver, let name = names.first else { return nil }
+        return observer.waitBegan(for: name)
     }
 
     /// Returns the result if it is known without waiting for the nodes. Otherwise it is reported later.

@@ -48,7 +48,7 @@ public struct StaleFence: Error, Hashable, Sendable, CustomStringConvertible {
     /// The token of the last attempt of a `withFence` that has given up on this error.
     var lastAttemptToken: Int64?
 
-    /// Creates the error, for example after a fenced SQL statement has changed no row.
+    /// Creates the error, for example after a fenced SQL statement has refused to change an existing row.
     ///
     /// - Parameters:
     ///   - token: the fencing token of the refused write.

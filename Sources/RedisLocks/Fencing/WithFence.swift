@@ -6,13 +6,15 @@ extension RedisLocks {
     /// try await locks.withFence("account:7") { token in
     ///     // The statement ends in: ... WHERE id = 7 AND fence <= :token
     ///     let changed = try await accounts.withdraw(5, from: 7, fence: token)
-    ///     guard changed == 1 else { throw StaleFence(token: token, seen: try await accounts.fence(of: 7)) }
+    ///     if changed == 1 { return }
+    ///     guard let fence = try await accounts.fence(of: 7) else { throw NoSuchAccount() }
+    ///     throw StaleFence(token: token, seen: fence)
     /// }
     /// ```
     ///
     /// A ``StaleFence`` means that this process was paused until its lease had expired, or that the lock servers have
     /// lost their data. The method counts it in the metric `reservations_stale_fences_total`, acquires the lock again,
-    /// and runs `body` from the beginning. It never bypasses the fence. If the error has ``StaleFence/seen``, the
+    /// and runs `body` from the beginning, **including its other effects**, such as a payout. It never bypasses the fence. If the error has ``StaleFence/seen``, the
     /// method passes that token to the servers, so that their next token is greater.
     ///
     /// Once `body` has returned, the method returns its result even if the lease was lost in the meantime, because your
@@ -45,7 +47,7 @@ extension RedisLocks {
     ///
     /// ```swift
     /// try await locks.withFence(["account:7", "account:8"]) { token in
-    ///     // One transaction, which rolls back and throws StaleFence if either row refuses the token.
+    ///     // One transaction. It throws StaleFence if a row refuses the token, and NoSuchAccount if one is missing.
     ///     try await accounts.transfer(5, from: 7, to: 8, fence: token)
     /// }
     /// ```

@@ -26,8 +26,52 @@ public var accounts: Accounts { fatalError() }
 public struct Accounts: Sendable {
     public func withdraw(_ amount: Int, from account: Int, fence: Int64) async throws -> Int { fatalError() }
     public func transfer(_ amount: Int, from payer: Int, to payee: Int, fence: Int64) async throws {}
-    public func fence(of account: Int) async throws -> Int64 { fatalError() }
+    public func fence(of account: Int) async throws -> Int64? { fatalError() }
 }
+
+public struct NoSuchAccount: Error { public init() {} }
+
+// For the recipes.
+public var db: Database { fatalError() }
+public var cache: Cache { fatalError() }
+public var bank: Bank { fatalError() }
+
+public struct OAuthToken: Sendable {
+    public let access: String
+    public let isExpired: Bool
+}
+
+public struct Database: Sendable {
+    public func isDone(_ id: String) async throws -> Bool { fatalError() }
+    public func markDone(_ id: String) async throws {}
+    public func oauthToken() async throws -> OAuthToken { fatalError() }
+    public func save(_ token: OAuthToken) async throws {}
+    public func nextExportStep() async throws -> Int? { fatalError() }
+    public func nextMessage(of customer: String) async throws -> String? { fatalError() }
+    public func remove(_ message: String) async throws {}
+    public func isPaused(_ job: String) async throws -> Bool { fatalError() }
+    public func setOwner(of id: ReservationID, from: String, to: String) async throws -> Bool { fatalError() }
+    public func order(_ id: ReservationID) async throws -> (holder: String, owner: String)? { fatalError() }
+    public func usableRooms(_ room: String, on night: String) async throws -> Int { fatalError() }
+}
+
+public struct Cache: Sendable {
+    public func get(_ key: String) async throws -> String? { fatalError() }
+    public func set(_ key: String, to value: String) async throws {}
+}
+
+public struct Bank: Sendable {
+    public func pay(_ invoice: String, idempotencyKey: String) async throws {}
+    public func refresh(_ token: OAuthToken) async throws -> OAuthToken { fatalError() }
+}
+
+public struct NotYours: Error { public init() {} }
+public struct NotFinished: Error { public init() {} }
+public struct InThePast: Error { public init() {} }
+public func process(_ id: String) async throws {}
+public func computePrices() async throws -> String { fatalError() }
+public func export(_ step: Int, fence: Int64) async throws {}
+public func refundOnce(_ payment: String, amount: Int, key: String) async throws {}
 
 public func save(fence: Int64) async throws {}
 public func currentPassword() async throws -> String { fatalError() }

@@ -637,7 +637,8 @@ public final class ReservationService: Service, Sendable {
     ///   - delta: the number of units to add, or a negative number to remove units.
     ///   - actor: who changes the stock, and optionally why. The ledger records this text.
     ///   - key: the idempotency key, such as the number of a delivery. Each actor has its own keys for each bucket, so
-    ///     you can use one key for all buckets of a delivery.
+    ///     you can use one key for all buckets of a delivery. Add up the lines of each bucket first. If another person may
+    ///     repeat the delivery, use ``restock(_:by:actor:key:of:)``.
     /// - Returns: the current state of the bucket.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
     ///   - ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if the capacity would fall below the number

@@ -69,7 +69,9 @@ enum GuideRecipes: RecipeContext {
             // begin: docs/fencing.md
             try await locks.withLock("account:7") { lease in
                 let changed = try await accounts.withdraw(5, from: 7, fence: lease.fencingToken)
-                guard changed == 1 else { throw StaleFence(token: lease.fencingToken) }
+                if changed == 1 { return }
+                guard let fence = try await accounts.fence(of: 7) else { throw NoSuchAccount() }
+                throw StaleFence(token: lease.fencingToken, seen: fence)
             }
             // end
         },
@@ -77,7 +79,9 @@ enum GuideRecipes: RecipeContext {
             // begin: docs/fencing.md
             try await locks.withFence("account:7") { token in
                 let changed = try await accounts.withdraw(5, from: 7, fence: token)
-                guard changed == 1 else { throw StaleFence(token: token, seen: try await accounts.fence(of: 7)) }
+                if changed == 1 { return }
+                guard let fence = try await accounts.fence(of: 7) else { throw NoSuchAccount() }
+                throw StaleFence(token: token, seen: fence)
             }
             // end
         },

@@ -34,11 +34,14 @@ struct Recipe: Sendable, CustomTestStringConvertible {
     }
 }
 
+struct NoSuchAccount: Error {}
+
 /// The application's own database.
 final class RecipeStore: Sendable {
     let rowFence = Mutex(Fence())
     let beforeWrite = Mutex<@Sendable () async -> Void>({})
     let changes = ChangeSignal()
+    let isRowMissing = Atomic(false)
     private let counts = Mutex((attempts: 0, writes: 0))
 
     var attempts: Int { counts.withLock { $0.attempts } }
@@ -54,14 +57,17 @@ final class RecipeStore: Sendable {
     }
 
     func withdraw(_ amount: Int, from account: Int, fence: Int64) async throws -> Int {
-        (try? await save(fence: fence)) == nil ? 0 : 1
+        guard !isRowMissing.load(ordering: .relaxed) else { return 0 }
+        return (try? await save(fence: fence)) == nil ? 0 : 1
     }
 
     func transfer(_ amount: Int, from payer: Int, to payee: Int, fence: Int64) async throws {
         try await save(fence: fence)
     }
 
-    func fence(of account: Int) async throws -> Int64 { rowFence.withLock { $0.seen } }
+    func fence(of account: Int) async throws -> Int64? {
+        isRowMissing.load(ordering: .relaxed) ? nil : rowFence.withLock { $0.seen }
+    }
 }
 
 /// A process into which a reader has copied the recipes.

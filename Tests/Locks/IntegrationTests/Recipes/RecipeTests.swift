@@ -228,6 +228,17 @@ struct RecipeTests {
         }
     }
 
+    @Test("A missing row is not taken for a stale token", arguments: ["fenced write", "withFence"])
+    func missingRow(name: String) async throws {
+        let recipe = try #require(Recipe.all.first { $0.testDescription == name })
+        try await withProcess { bed, process in
+            process.store.isRowMissing.store(true, ordering: .relaxed)
+            await #expect(throws: NoSuchAccount.self) {
+                try await bed.advanceUntilDone { try await process.run(recipe) }
+            }
+        }
+    }
+
     @Test("The recipe with `repeatRun` does its work once, however often it is run")
     func repeatRunTwice() async throws {
         let recipe = try #require(Recipe.all.first { $0.testDescription == "repeatRun" })

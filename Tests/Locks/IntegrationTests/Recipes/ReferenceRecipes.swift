@@ -71,7 +71,9 @@ enum ReferenceRecipes: RecipeContext {
             // begin: Sources/RedisLocks/Fencing/WithFence.swift
             try await locks.withFence("account:7") { token in
                 let changed = try await accounts.withdraw(5, from: 7, fence: token)
-                guard changed == 1 else { throw StaleFence(token: token, seen: try await accounts.fence(of: 7)) }
+                if changed == 1 { return }
+                guard let fence = try await accounts.fence(of: 7) else { throw NoSuchAccount() }
+                throw StaleFence(token: token, seen: fence)
             }
             // end
         },

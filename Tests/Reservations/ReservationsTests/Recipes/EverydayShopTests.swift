@@ -1,0 +1,181 @@
+import Foundation
+import ReservationStoreConformance
+import Reservations
+import SuiteSupport
+import TestSupport
+import Testing
+
+@Suite("The recipes for a shop, each with its awkward case", .timeLimit(.minutes(5)))
+struct EverydayShopTests {
+    private let shop: EverydayShop
+    private var service: ReservationService { shop.service }
+
+    init() async throws {
+        shop = try EverydayShop()
+        for item in ["shirt", "cap", "gala"] { try await shop.store.stock(.counted(item), 500) }
+    }
+
+    private func line(_ item: String, _ quantity: Int = 1) -> Line { Line(.counted(item), quantity: quantity) }
+
+    @discardableResult
+    private func buy(_ lines: [Line], by buyer: String = "ann", payment: String) async throws -> Reservation {
+        try await service.confirm(service.reserve(lines, for: buyer).id, for: buyer, key: payment)
+    }
+
+    private func taken(_ item: String) async throws -> Int {
+        try await service.allBuckets(of: item).reduce(0) { $0 + $1.held + $1.sold }
+    }
+
+    @Test("Each copy of a recipe has the same code as its page")
+    func copies() throws {
+        #expect(try RecipeCopies.expectCurrent(in: "EverydayShop.swift") == 7)
+    }
+
+    @Test("Two tabs with the first id fill one cart, also when they repeat their requests at once")
+    func twoTabs() async throws {
+        let id = try await service.reserve([line("gala")], for: "ann").id
+        try await withThrowingDiscardingTaskGroup { group in
+            for line in Array(repeating: [line("shirt", 2), line("cap")], count: 5).joined() {
+                group.addTask { _ = try await shop.put(line, intoCart: id) }
+            }
+        }
+        let carts = try await service.orders.find(ReservationQuery(holder: "ann", state: .held)).reservations
+        #expect(carts.map(\.lines) == [[line("cap"), line("gala"), line("shirt", 2)]])
+        shop.advance(by: 600)
+        #expect(try await refusalCode { try await shop.put(line("cap", 2), intoCart: id) }?.name == "hold-expired")
+    }
+
+    @Test(
+        "A ticket passes from a guest to a user and a friend after the sale has closed, and its payer is refunded once")
+    func handOver() async throws {
+        let hold = try await service.reserve([line("gala", 2)], for: "guest-1")
+        shop.db.orders.withLock { $0[hold.id] = ("guest-1", "guest-1") }
+        try await service.inventory.close("gala", actor: "test")
+        try await shop.handOver(hold.id, from: "guest-1", to: "ann")
+        _ = try await service.applyPayment("pay-ann", to: hold.id, for: "guest-1")
+        try await shop.handOver(hold.id, from: "ann", to: "bob")
+        #expect(try await taken("gala") == 2)
+        await #expect(throws: EverydayShop.NotYours.self) { try await shop.giveBack(hold.id, askedBy: "ann") }
+        shop.provider.withLock { $0 = { _ in throw EverydayShop.ProviderIsDown() } }
+        await #expect(throws: EverydayShop.ProviderIsDown.self) { try await shop.giveBack(hold.id, askedBy: "bob") }
+        shop.provider.withLock { $0 = { _ in } }
+        for _ in 0..<2 { try await shop.giveBack(hold.id, askedBy: "bob") }
+        #expect(try await taken("gala") == 0 && shop.refunds == ["pay-ann 20"])
+    }
+
+    @Test(
+        "An exchanged and partly returned order is listed once, with its first date, behind more than a page of others")
+    func myOrders() async throws {
+        let old = try await buy([line("shirt", 2)], payment: "old")
+        for number in 0..<101 {
+            shop.advance(by: 60)
+            try await buy([line("gala")], payment: "pay-\(number)")
+        }
+        try await service.cancel(service.reserve([line("cap")], for: "ann").id, for: "ann")
+        let better = try await service.orders.exchange(old.id, to: [line("cap", 2)], for: "ann", key: "exchange")
+        let rest = try await service.orders.giveBack([line("cap")], of: better.id, for: "ann", key: "return")
+        let orders = try await shop.myOrders()
+        #expect(orders.count == 102 && orders.last?.first.createdAt == old.createdAt && orders.last?.current == rest)
+    }
+
+    @Test("A search offers no night without stock or in the past, and a broken room stays off sale")
+    func hotel() async throws {
+        func free(_ arrival: Int, _ departure: Int) async throws -> Int {
+            try await shop.freeRooms(
+                "double", arrival: "2031-03-0\(arrival)", departure: "2031-03-0\(departure)", today: "2031-03-02")
+        }
+        func stock() async throws -> [String] {
+            try await shop.stock("double", from: "2031-03-01", until: "2031-03-06")
+        }
+        func book(_ arrival: String, key: String) async throws {
+            _ = try await shop.book("double", arrival: arrival, departure: "2031-03-06", today: "2031-03-02", key: key)
+        }
+        #expect(try await stock() == [])
+        try await shop.store.stock(.night("double", "2031-03-09"), 2)
+        #expect(try await [free(2, 6), free(4, 7), free(1, 3)] == [2, 0, 0])
+        await #expect(throws: EverydayShop.InThePast.self) { try await book("2031-03-01", key: "late") }
+        for key in ["first", "second"] { try await book("2031-03-05", key: key) }
+        shop.db.brokenRooms.withLock { $0 = ["2031-03-04": 1, "2031-03-05": 1] }
+        for _ in 0..<2 { #expect(try await stock() == ["2031-03-05"]) }
+        #expect(try await [free(2, 4), free(4, 5), free(5, 6)] == [2, 1, 0])
+    }
+
+    @Test("A house seat stays off public sale after a refused gift, and after the hall is loaded again")
+    func houseSeats() async throws {
+        func onSale() async throws -> [String] {
+            try await service.allBuckets(of: "concert").filter { $0.available > 0 }.map(\.bucket.label)
+        }
+        try await shop.loadHall(["A1", "A2", "A3"])
+        try await shop.move("A1", toHouse: true)
+        try await buy([Line(.seat("concert", "A2"))], payment: "pay")
+        await #expect(throws: ReservationError.self) { try await shop.move("A2", toHouse: true) }
+        for _ in 0..<10 { _ = try await service.reserve([line("cap")], for: "greedy") }
+        await #expect(throws: ReservationError.self) { try await shop.giveAway("A1", to: "greedy", key: "gift") }
+        #expect(try await onSale() == ["A3"])
+        for _ in 0..<2 { #expect(try await shop.giveAway("A1", to: "critic", key: "gift").state == .confirmed) }
+        try await shop.loadHall(["A1", "A2", "A3"])
+        #expect(try await onSale() == ["A3"])
+        #expect(try await service.allBuckets(of: "concert-house").map(\.capacity) == [1, 0, 0])
+    }
+
+    @Test("Everybody is refunded once, although a refund fails and a payment arrives during the first run")
+    func cancelledEvent() async throws {
+        let paysMeanwhile = try await service.reserve([line("gala")], for: "cid")
+        let paysLate = try await service.reserve([line("gala")], for: "dan")
+        _ = try await service.giveBack(buy([line("gala")], payment: "returned").id, for: "ann")
+        let reduced = try await buy([line("gala", 3)], payment: "reduced")
+        _ = try await service.orders.giveBack([line("gala")], of: reduced.id, for: "ann", key: "own")
+        try await buy([line("gala"), line("shirt")], payment: "mixed")
+        // The search lists the newest first, by the real time in their ids.
+        try await waitUntil("a millisecond has passed") {
+            ReservationID.make().description.prefix(13) > paysLate.id.description.prefix(13)
+        }
+        try await buy([line("gala")], payment: "failing")
+        shop.provider.withLock { provider in
+            provider = { [service] payment in
+                guard payment == "failing" else { return }
+                _ = try await service.applyPayment("meanwhile", to: paysMeanwhile.id, for: "cid")
+                throw EverydayShop.ProviderIsDown()
+            }
+        }
+        #expect(try await shop.cancelEvent("gala").count == 3)
+        shop.provider.withLock { $0 = { _ in } }
+        for _ in 0..<2 { #expect(try await shop.cancelEvent("gala").isEmpty) }
+        #expect(shop.refunds == ["failing 10", "meanwhile 10", "mixed 10", "reduced 20"])
+        #expect(try await service.applyPayment("late", to: paysLate.id, for: "dan") == .refused(.cancelled))
+        #expect(try await [taken("gala"), taken("shirt")] == [0, 1])
+    }
+
+    @Test("A run does not report success if a buyer on a later page has returned one of three tickets meanwhile")
+    func orderChangesMeanwhile() async throws {
+        let oldest = try await buy([line("gala", 3)], payment: "oldest")
+        try await waitUntil("a millisecond has passed") {
+            ReservationID.make().description.prefix(13) > oldest.id.description.prefix(13)
+        }
+        for number in 0..<100 { try await buy([line("gala")], payment: "pay-\(number)") }
+        shop.provider.withLock { provider in
+            provider = { [service, one = line("gala")] _ in
+                _ = try await service.orders.giveBack([one], of: oldest.id, for: "ann", key: "own")
+            }
+        }
+        #expect(try await shop.cancelEvent("gala").count == 1)
+        #expect(try await shop.cancelEvent("gala").isEmpty && shop.refunds.contains("oldest 20"))
+    }
+
+    @Test("A transfer gets three days once, but is not offered for a hold from before the settings")
+    func bankTransfer() async throws {
+        let old = try await service.reserve([line("cap")], for: "ann")
+        try await shop.withTransfers { transfers, payByTransfer in
+            #expect(try await payByTransfer(old.id) == nil)
+            let hold = try await transfers.reserve([line("shirt")], for: "ann")
+            for _ in 0..<2 {
+                shop.advance(by: 60)
+                let end = try #require(try await payByTransfer(hold.id))
+                #expect(abs(end.timeIntervalSince(hold.createdAt) - (3 * 86_400 + 60)) < 1)
+            }
+            shop.advance(by: 5 * 86_400)
+            _ = try await transfers.applyPayment("transfer", to: hold.id, for: "ann")
+            #expect(try await transfers.currentSale(of: hold.id, for: "ann")?.reference == "transfer")
+        }
+    }
+}

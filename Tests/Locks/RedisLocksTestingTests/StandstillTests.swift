@@ -52,12 +52,17 @@ struct StandstillTests {
     }
 
     @Test("Slow work under a lease gets no hint")
-    func slowHolderInRealTime() async throws {
-        let hints = try await hints { bed, _ in
+    func slowHolder() async throws {
+        let (hints, record) = AsyncStream<String>.makeStream()
+        try await LockTestBed.with { bed in
             try await bed.locks.withLock("job") { _ in
-                try await Task.sleep(for: .milliseconds(600))  // sleep: the work must outlast the patience
+                // The patience is short only in the body, because a busy machine can delay the calls around it.
+                bed.watchdog.redirect(after: .milliseconds(300)) { record.yield($0) }
+                try await Task.sleep(for: .milliseconds(1_500))  // sleep: the work must outlast the next look
+                bed.watchdog.redirect(after: .seconds(60)) { record.yield($0) }
             }
         }
-        #expect(hints == [])
+        record.finish()
+        #expect(await hints.first { _ in true } == nil)
     }
 }

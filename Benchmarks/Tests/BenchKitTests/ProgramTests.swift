@@ -42,6 +42,11 @@ import Testing
         #expect(figures("script_us_per_hold").suffix(2).allSatisfy { $0 > 0 })
     }
 
+    @Test func `the workload for many clients measures only the two locks`() async throws {
+        let rows = try await Self.rows(["--only", "fairness-1000"])
+        #expect(rows.map { $0["workers"] as? Int } == [2, 4, 2, 4])
+    }
+
     @Test func `another build runs in the same rounds, and ours is compared with it`() async throws {
         let program = try SupervisedProcess.sibling("redis-locks-bench")
         let rows = try await Self.rows([

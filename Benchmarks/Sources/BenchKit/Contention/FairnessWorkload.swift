@@ -26,17 +26,28 @@ struct FairnessWorkload {
     }
 
     static let name = "fairness"
-    static let workload = Workload(
-        name: name, title: "The fair lock beside the plain one", nodes: 3, isDefault: false, isPrivateOnly: true,
-        isComparable: true, delays: [.microseconds(300)]
-    ) { context in
-        guard let near = context.servers(3, for: name), let single = near.first(1) else { return Outcome() }
-        // This ends the quarantine of the new nodes.
-        try await OpenedLibrary.with(near) { _ in }
-        return try await OpenedLibrary.with(single) { library in
-            let own = FairnessWorkload(context: context, near: near, single: single, library: library)
-            let contests = try await near.further(by: ContentionWorkload.further) { try await own.contests(far: $0) }
-            return Outcome(rows: contests + (try await own.queues()))
+    static let workload: Workload = makeWorkload(name, title: "The fair lock beside the plain one", manyClients: nil)
+    /// It is a workload of its own, because each of its rounds takes minutes.
+    static let thousandClients: Workload = makeWorkload(
+        "fairness-1000", title: "The fair lock beside the plain one, with 1,000 clients", manyClients: 1_000)
+
+    private static func makeWorkload(_ selector: String, title: String, manyClients: Int?) -> Workload {
+        Workload(
+            name: selector, title: title, nodes: 3, isDefault: false, isPrivateOnly: true, isComparable: true,
+            delays: [.microseconds(300)]
+        ) { context in
+            guard let near = context.servers(3, for: name), let single = near.first(1) else { return Outcome() }
+            // This ends the quarantine of the new nodes.
+            try await OpenedLibrary.with(near) { _ in }
+            return try await OpenedLibrary.with(single) { library in
+                let own = FairnessWorkload(
+                    context: context, near: near, single: single, library: library, manyClients: manyClients)
+                let contests = try await near.further(by: ContentionWorkload.further) {
+                    try await own.contests(far: $0)
+                }
+                guard manyClients == nil else { return Outcome(rows: contests) }
+                return Outcome(rows: contests + (try await own.queues()))
+            }
         }
     }
 
@@ -44,15 +55,19 @@ struct FairnessWorkload {
     let near: Servers
     let single: Servers
     let library: OpenedLibrary
+    /// If set, only this number of clients is measured beside the few.
+    let manyClients: Int?
 
     /// The number of clients with which larger numbers are compared.
     private var few: Int { context.options.isQuick ? 2 : 8 }
 
     private var situations: [Situation] {
-        let counts: [Int] = context.options.isQuick ? [2, 4] : [2, 8, 32, 128, 256]
+        var counts: [Int] = [2, 4]
+        if !context.options.isQuick { counts = manyClients.map { [few, $0] } ?? [2, 8, 32, 128, 256] }
         let charted: [Situation] = [true, false].flatMap { isFair in
             counts.map { Situation(clients: $0, isFair: isFair) }
         }
+        if manyClients != nil { return charted }
         if context.options.isQuick { return charted + [Situation(clients: 16, arrivesOnce: true, nodes: 3)] }
         return charted + [2, 8, 32].map { Situation(clients: $0, hold: .zero) } + [
             Situation(clients: 128, arrivesOnce: true), Situation(clients: 128, hold: .milliseconds(50)),

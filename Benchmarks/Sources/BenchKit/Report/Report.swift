@@ -42,7 +42,7 @@ struct Report: Sendable {
             (isQuick, Self.quickWarning), (rows.contains { $0.roundTrip != nil }, Self.roundTrips),
             (rows.contains { $0.impl == "raw" }, Self.lockBaselines),
             (rows.contains { $0.extra["least_share"] != nil }, Self.contention),
-            (rows.contains { $0.workload == FairnessWorkload.name }, Self.fairness),
+            (rows.contains { $0.workload.hasPrefix(FairnessWorkload.name) }, Self.fairness),
             (rows.contains { $0.isReservation && $0.ratioToRaw != nil }, Self.holdBaselines),
             (ResultTable(rows: rows).isSale, Self.sale),
         ]

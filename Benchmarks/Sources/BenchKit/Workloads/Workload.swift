@@ -35,7 +35,7 @@ struct Workload: Sendable {
             Workload(name: ScaleWorkload.name, title: "How cost grows", nodes: 9, isDefault: false) {
                 try await ScaleWorkload($0).run()
             },
-            TopologyWorkload.workload, FairnessWorkload.workload,
+            TopologyWorkload.workload, FairnessWorkload.workload, FairnessWorkload.thousandClients,
         ] + ReservationWorkloads.all
 
     /// Deprecated names, each with the present one.

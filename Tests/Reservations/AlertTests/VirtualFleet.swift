@@ -155,7 +155,12 @@ final class VirtualFleet: Sendable {
         }
     }
 
-    func locking(in app: App) -> Routine { Routine(locks: app.locks) { try await app.locks.withLock("seat") { _ in } } }
+    func locking(in app: App) -> Routine {
+        Routine(locks: app.locks) {
+            // A wait of 30 s that has just begun would outlast the stop.
+            try await cancellingAtGracefulShutdown { try await app.locks.withLock("seat") { _ in } }
+        }
+    }
 }
 
 extension InMemoryLogHandler {

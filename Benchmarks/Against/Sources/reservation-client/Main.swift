@@ -9,7 +9,8 @@ import ReservationsSQLite
 ///
 /// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items,
 /// processes, and options. The options are `limit` for a limit per buyer, `confirm` or `pay` to sell each hold, `consume` to read the feed,
-/// `bystander` for a buyer of an unrelated item, `zipf` for items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
+/// `bystander` for a buyer of an unrelated item, `by-item` to leave that item under the default strategy,
+/// `zipf` for items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
 @main
 struct Main {
     private struct Failure: Error {
@@ -38,13 +39,18 @@ struct Main {
         var options = Strategy.LockOptions()
         options.prefix = words[2] + ":"
         let strategies: [Strategy] = [.atomic, .pessimistic(), .optimistic(), .locked(locks, options: options)]
+        let strategy: Strategy = strategies.first { $0.name == words[3] } ?? .atomic
+        let demand = Demand(items: count, options: Set(words[8...]))
+        let buckets = demand.stock.map(\.bucket)
         var configuration = ReservationService.Configuration()
-        configuration.strategy = strategies.first { $0.name == words[3] } ?? .atomic
+        if demand.options.contains("by-item") {
+            for bucket in buckets { configuration.strategies[bucket.item] = strategy }
+        } else {
+            configuration.strategy = strategy
+        }
 
         let store = try await open(words[0])
         let service = try ReservationService(store: store, configuration: configuration)
-        let demand = Demand(items: count, options: Set(words[8...]))
-        let buckets = demand.stock.map(\.bucket)
         let terms = words[8...].contains("limit") ? buckets.map { ItemTerms($0.item, limitPerBuyer: 2) } : []
         try await service.inventory.set(demand.stock, terms: terms, actor: "stock")
         let sale: @Sendable () async throws -> Void = {

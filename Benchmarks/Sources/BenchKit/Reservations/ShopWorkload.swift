@@ -61,6 +61,9 @@ struct ShopWorkload {
             Situation(
                 title: "one item, pooler, 16 processes", buyers: 512, items: 1, processes: 16, options: ["bystander"],
                 store: .pooled),
+            Situation(
+                title: "only for the one item, pooler, 16 processes", buyers: 512, items: 1, processes: 16,
+                options: ["bystander", "by-item"], strategies: ["locked"], store: .pooled),
         ]
 
     /// An older version may lack these calls.

@@ -46,7 +46,7 @@ import Testing
             options.server.configuration = ["repl-timeout 3600"]
             return try await RedisTestGroup.with(options) { group in
                 // Makes the servers appear to have been up for longer than a pause.
-                for clock in group.clocks { try clock.jump(by: .seconds(100)) }
+                try await group.jumpClocks(by: .seconds(100))
                 let configuration = RedisLocks.Configuration.guarded(failoverGuard)
                 return try await RedisLocks.with(.node(group.url), configuration: configuration) { old in
                     try await old.initialize()

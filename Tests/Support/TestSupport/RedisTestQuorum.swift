@@ -25,6 +25,11 @@ package final class RedisTestQuorum: Sendable {
     #if os(Linux)
         /// One for each server; none unless ``Options/hasClocks``.
         package let clocks: [ClockShim]
+
+        /// Makes the clocks of these nodes jump, and returns when the nodes report the new time.
+        package func jumpClocks(_ nodes: [Int], by offset: Duration) async throws {
+            for node in nodes { try await clocks[node].jump(by: offset, on: servers[node]) }
+        }
     #endif
 
     private init(_ options: Options, servers: [RedisTestServer], clocks: [any Sendable]) throws {

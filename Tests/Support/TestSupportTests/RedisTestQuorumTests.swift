@@ -23,18 +23,30 @@ struct RedisTestQuorumTests {
                 func time(_ server: RedisTestServer) throws -> Int {
                     try #require(Int(server.command("TIME").split(separator: "\n").first ?? ""))
                 }
-                try quorum.clocks[0].jump(by: .seconds(3600))
-                // Valkey reads the clock slightly later.
+                try await quorum.jumpClocks([0], by: .seconds(3600))
                 try await waitUntil("the first server is an hour ahead") {
                     (3599...3601).contains(try time(quorum.servers[0]) - time(quorum.servers[1]))
                 }
                 try quorum.servers[0].command("SET", "k", "v", "EX", "3600")
-                try quorum.clocks[0].jump(by: .seconds(3601))
+                try await quorum.jumpClocks([0], by: .seconds(3601))
                 try await waitUntil("the key has expired") { try quorum.servers[0].command("GET", "k") == "" }
-                try quorum.clocks[0].jump(by: .seconds(-7201))
+                try await quorum.jumpClocks([0], by: .seconds(-7201))
                 try quorum.clocks[1].setRate(1000)
                 let before = try time(quorum.servers[1])
                 try await waitUntil("many seconds have passed") { try time(quorum.servers[1]) > before + 10 }
+            }
+        }
+
+        @Test("The first command after a jump sees the new time", arguments: [3600, -3600])
+        func jumpIsSeen(seconds: Int) async throws {
+            try await RedisTestQuorum.with(.init(count: 1, hasClocks: true)) { quorum in
+                let server = quorum.servers[0]
+                for _ in 0..<20 {
+                    try server.command("SET", "k", "v", "EX", "7200")
+                    try await quorum.jumpClocks([0], by: .seconds(seconds))
+                    let left = try #require(Int(server.command("TTL", "k")))
+                    try #require(abs(left - (7200 - seconds)) < 600)
+                }
             }
         }
     #endif

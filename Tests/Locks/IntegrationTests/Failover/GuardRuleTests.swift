@@ -103,7 +103,7 @@ struct GuardRuleTests {
             arguments: [true, false])
         func clockAhead(isGuarded: Bool) async throws {
             try await RedisTestGroup.with(.init(hasClocks: true)) { group in
-                try group.clocks[1].jump(by: .milliseconds(900))
+                try await group.clocks[1].jump(by: .milliseconds(900), on: group.servers[1])
                 var configuration = RedisLocks.Configuration.guarded(isGuarded ? .on(replicas: 2) : .unsafeOff)
                 configuration.driftFactor = 0
                 try await RedisLocks.with(.node(group.url), configuration: configuration) { locks in

@@ -47,7 +47,7 @@ struct GuardSetUpTests {
             var options = RedisTestGroup.Options(hasClocks: true)
             options.server.configuration = ["repl-timeout 3600"]
             try await RedisTestGroup.with(options) { group in
-                for clock in group.clocks { try clock.jump(by: .seconds(100)) }
+                try await group.jumpClocks(by: .seconds(100))
                 try await RedisLocks.with(.node(group.url), configuration: .guarded()) { locks in
                     let attempt = try await locks.attempt("job").attempt
                     #expect(attempt == .granted)

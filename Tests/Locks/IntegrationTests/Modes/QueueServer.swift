@@ -34,7 +34,7 @@
             try redis.command("DEBUG", "SET-ACTIVE-EXPIRE", "0")
             try clock.setRate(-1)
             let stopped = try Self.originOfRate(options)
-            try clock.jump(by: .nanoseconds(-(stopped % 1_000_000)))
+            try clock.shift(by: .nanoseconds(-(stopped % 1_000_000)))
             now = WallTime(microseconds: stopped / 1_000_000 * 1000)
             try advance(microseconds: 1_000_000)
         }
@@ -63,7 +63,7 @@
         func advance(microseconds: Int64) throws {
             let before = now
             now.microseconds += microseconds
-            try clock.jump(by: .milliseconds(now.milliseconds - before.milliseconds))
+            try clock.shift(by: .milliseconds(now.milliseconds - before.milliseconds))
             for _ in 0..<10_000 where try ConformanceRun.time(of: redis).milliseconds == now.milliseconds { return }
             throw TestSupportError("The server does not follow its clock.")
         }

@@ -22,7 +22,7 @@ import HistoryChecking
                     // Gives the client a baseline with which to compare the nodes' clocks later.
                     try await others.acquire("y").release()
                     try await others.readAllAnswers()
-                    try quorum.clocks[0].jump(by: .seconds(60) + .seconds(5))
+                    try await quorum.jumpClocks([0], by: .seconds(60) + .seconds(5))
                     let error = try await refusal(others)
                     #expect(error.code == .waitTimedOut, "the other nodes still hold the lock: \(error)")
                     #expect(error.skews.allSatisfy { $0 > .seconds(60) && $0 < .seconds(70) })
@@ -41,7 +41,7 @@ import HistoryChecking
             let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .seconds(5) }
             try await withNodes(.init(isProxied: true, hasClocks: true), configuration: configuration) {
                 quorum, locks in
-                try quorum.clocks[0].jump(by: .seconds(60))
+                try await quorum.jumpClocks([0], by: .seconds(60))
                 // The client hears from every node once, so that it can compare their clocks.
                 try await locks.acquire("y", wait: .patient).release()
                 try await locks.readAllAnswers()
@@ -61,7 +61,7 @@ import HistoryChecking
             let configuration = RedisLocks.Configuration.patient
             try await withNodes(.init(count: 1, hasClocks: true), configuration: configuration) { quorum, locks in
                 let lease = try await locks.acquire("x")
-                try quorum.clocks[0].jump(by: .seconds(61))
+                try await quorum.jumpClocks([0], by: .seconds(61))
                 let node = LockNodes.node(quorum.urls[0])
                 try await RedisLocks.with(node, configuration: configuration) { others in
                     let second = try await others.acquire("x", wait: .once)
@@ -83,7 +83,7 @@ import HistoryChecking
                 try server.command("HSET", "redis-locks:boot", "since", "\((now - 100) * 1000)")
                 let lease = try await locks.acquire("x")
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
-                try quorum.clocks[0].jump(by: .seconds(-120))
+                try await quorum.jumpClocks([0], by: .seconds(-120))
                 let left = try #require(Int(server.command("PTTL", "x")))
                 #expect(left > 120_000 && left <= 180_000)
                 try await lease.release()
@@ -110,7 +110,7 @@ import HistoryChecking
                 store.claim("a", first, lease)
                 // Otherwise a slow node might grant the lock only after its clock has jumped.
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
-                for clock in quorum.clocks.prefix(2) { try clock.jump(by: .seconds(61)) }
+                try await quorum.jumpClocks([0, 1], by: .seconds(61))
                 try await quorum.withClient { others in
                     let second = recorder.begin(client: "b", names: ["x"])
                     let late = try await others.acquire("x", wait: .once)
@@ -135,7 +135,7 @@ import HistoryChecking
             try await withNodes(Self.nodes, configuration: .short(.seconds(6))) { quorum, locks in
                 let lease = try await locks.acquire("x")
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
-                for clock in quorum.clocks.prefix(2) { try clock.jump(by: .milliseconds(500)) }
+                try await quorum.jumpClocks([0, 1], by: .milliseconds(500))
                 #expect(await lease.lost() == .clockStepped)
             }
         }

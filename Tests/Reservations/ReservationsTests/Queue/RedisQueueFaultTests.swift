@@ -102,11 +102,7 @@ struct RedisQueueFaultTests {
                 let entries = try await queue.read(0, after: .start, limit: 10, wait: .seconds(1))
                 let silent = { try await queue.silent(among: entries, of: 0, for: .seconds(60)).map(\.caller) }
                 if isOwner { #expect(try await silent() == ["bob"]) }
-                let time = { try #require(Int(server.command("TIME").split(separator: "\n").first ?? "")) }
-                let before = try time()
-                try shim.jump(by: .seconds(3_600))
-                // Valkey caches the time, and notices the jump a little later.
-                try await waitUntil("the server's clock has jumped") { try time() >= before + 3_600 }
+                try await shim.jump(by: .seconds(3_600), on: server)
                 #expect(try await silent() == [])
                 // No buyer counts as silent until all have had time to show their presence again.
                 #expect(try await silent() == [])

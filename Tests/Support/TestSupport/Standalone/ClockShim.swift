@@ -31,19 +31,45 @@
             options.preload = (library, ["CLOCK_SHIM=\(path)"])
         }
 
-        /// Makes the clock jump forward or back.
-        package func jump(by offset: Duration) throws {
+        /// Makes the clock jump forward or back, and waits until the server reports the new time. Valkey reads the
+        /// clock only once per millisecond, so a command right after a jump can still see the old time.
+        ///
+        /// The clock must run at the true rate.
+        package func jump(by offset: Duration, on server: RedisTestServer) async throws {
+            try shift(by: offset)
+            let shifted = Self.trueTime()
+            let totalOffset = settings.withLock { $0[0] }
+            try await waitUntil("the server's clock has jumped") {
+                let reading = try Self.time(of: server) - totalOffset
+                return shifted <= reading && reading <= Self.trueTime()
+            }
+        }
+
+        /// Changes the clock's offset without waiting for the server.
+        package func shift(by offset: Duration) throws {
             try change { $0[0] += offset.nanoseconds }
         }
 
         /// From now on, the clock runs faster than true time by this fraction, such as 0.08 for 8 %.
         package func setRate(_ rate: Double) throws {
             try change { settings in
-                var now = timespec()
-                clock_gettime(CLOCK_REALTIME, &now)
                 settings[1] = Int64(rate * 1_000_000_000)
-                settings[2] = Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec)
+                settings[2] = Self.trueTime()
             }
+        }
+
+        /// This machine's wall clock, in ns.
+        private static func trueTime() -> Int64 {
+            var now = timespec()
+            clock_gettime(CLOCK_REALTIME, &now)
+            return Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec)
+        }
+
+        /// The server's wall clock, in ns.
+        private static func time(of server: RedisTestServer) throws -> Int64 {
+            let parts = try server.command("TIME").split(separator: "\n").compactMap { Int64($0) }
+            guard parts.count == 2 else { throw TestSupportError("The reply to TIME is not two numbers.") }
+            return parts[0] * 1_000_000_000 + parts[1] * 1000
         }
 
         /// The numbers are written in place, one at a time, so the rate's origin must be written before the rate.

@@ -52,6 +52,11 @@ package final class RedisTestGroup: Sendable {
     #if os(Linux)
         /// One for each data server; none unless ``Options/hasClocks``.
         package let clocks: [ClockShim]
+
+        /// Makes the clocks of all data servers jump, and returns when the servers report the new time.
+        package func jumpClocks(by offset: Duration) async throws {
+            for (clock, server) in zip(clocks, servers) { try await clock.jump(by: offset, on: server) }
+        }
     #endif
     private let state: Mutex<State>
 

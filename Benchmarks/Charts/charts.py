@@ -98,6 +98,12 @@ def buyers(title: str, rows: list[Row]) -> Figure:
     return figure
 
 
+def curve_unit(row: Row) -> str:
+    if row["workload"] == "shop":
+        return "confirmed cart"
+    return "grant" if "longest_wait_ms" in row else str(row["unit"])
+
+
 def curves(title: str, rows: list[Row]) -> Figure:
     figure, parts = panels(title, rows, 4)
     for panel, own in parts:
@@ -108,8 +114,7 @@ def curves(title: str, rows: list[Row]) -> Figure:
         if 0 < positions[0] * 100 <= positions[-1]:
             panel.set_xscale("log")
         panel.set_xticks(positions, [f"{x:,g}" for x in positions])
-        unit = "grant" if "longest_wait_ms" in own[0] else own[0]["unit"]
-        panel.set(xlabel=own[0]["axis"], ylabel=f"{unit}s per second", ylim=(0, None))
+        panel.set(xlabel=own[0]["axis"], ylabel=f"{curve_unit(own[0])}s per second", ylim=(0, None))
         panel.legend(loc="upper left", bbox_to_anchor=(1, 1), frameon=False)
     return figure
 
@@ -121,7 +126,7 @@ def charts(workload: str, rows: list[Row]) -> Iterator[tuple[str, Figure]]:
     if sales := [row for row in rows if "buyers" in row]:
         yield "buyers", buyers(workload, sales)
     # A workload with curves gets no bar charts: its baselines are not on the curves, and mean nothing alone.
-    if workload != "fairness" and any("curve" in row for row in rows):
+    if not workload.startswith("fairness") and any("curve" in row for row in rows):
         return
     for field, name, axis in BARS:
         if own := [row for row in rows if row.get(field) is not None and "buyers" not in row]:

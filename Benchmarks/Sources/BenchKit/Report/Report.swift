@@ -43,6 +43,7 @@ struct Report: Sendable {
             (rows.contains { $0.impl == "raw" }, Self.lockBaselines),
             (rows.contains { $0.extra["least_share"] != nil }, Self.contention),
             (rows.contains { $0.workload.hasPrefix(FairnessWorkload.name) }, Self.fairness),
+            (rows.contains { $0.extra["script_us_per_hold"] != nil }, Self.waitingTasks),
             (rows.contains { $0.isReservation && $0.ratioToRaw != nil }, Self.holdBaselines),
             (ResultTable(rows: rows).isSale, Self.sale),
         ]
@@ -59,9 +60,11 @@ struct Report: Sendable {
         In fairness, processes hold one name, for 2 ms unless a row says otherwise, and half of them are 1 ms further away. \
         A process here is a client with its own thread and connections. At most eight programs run them, and start anew \
         for each round. Scripts and the servers' time are summed over the nodes. A queue round is the mean \
-        time of as many holds as there are processes. The waiters of the last rows are tasks of one process; script time \
-        is from INFO commandstats.
+        time of as many holds as there are processes.
         """
+
+    private static let waitingTasks =
+        "The waiters of the last rows are tasks of one process; script time is from INFO commandstats."
 
     private static let sale = """
         In a flash sale, a decision is a unit, or the answer that it is sold out. Buyers who are turned \

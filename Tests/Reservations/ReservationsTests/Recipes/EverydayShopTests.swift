@@ -92,12 +92,12 @@ struct EverydayShopTests {
         }
         #expect(try await stock() == [])
         try await shop.store.stock(.night("double", "2031-03-09"), 2)
-        #expect(try await [free(2, 6), free(4, 7), free(1, 3)] == [2, 0, 0])
+        #expect(try await [free(2, 6), free(4, 7), free(1, 3)] == [2, 0, 0] as [Int])
         await #expect(throws: EverydayShop.InThePast.self) { try await book("2031-03-01", key: "late") }
         for key in ["first", "second"] { try await book("2031-03-05", key: key) }
         shop.db.brokenRooms.withLock { $0 = ["2031-03-04": 1, "2031-03-05": 1] }
         for _ in 0..<2 { #expect(try await stock() == ["2031-03-05"]) }
-        #expect(try await [free(2, 4), free(4, 5), free(5, 6)] == [2, 1, 0])
+        #expect(try await [free(2, 4), free(4, 5), free(5, 6)] == [2, 1, 0] as [Int])
     }
 
     @Test("A house seat stays off public sale after a refused gift, and after the hall is loaded again")
@@ -143,7 +143,7 @@ struct EverydayShopTests {
         for _ in 0..<2 { #expect(try await shop.cancelEvent("gala").isEmpty) }
         #expect(shop.refunds == ["failing 10", "meanwhile 10", "mixed 10", "reduced 20"])
         #expect(try await service.applyPayment("late", to: paysLate.id, for: "dan") == .refused(.cancelled))
-        #expect(try await [taken("gala"), taken("shirt")] == [0, 1])
+        #expect(try await [taken("gala"), taken("shirt")] == [0, 1] as [Int])
     }
 
     @Test("A run does not report success if a buyer on a later page has returned one of three tickets meanwhile")

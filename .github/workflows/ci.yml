@@ -20,7 +20,7 @@ jobs:
         # For each change, the areas run side by side. Every night, `.ci/run` runs beside the parts of `scripts/test --full`.
         part: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "imports", "optimized", "harness", "fresh-system", "fresh-swiftpm"]'
+          && '["ci", "swiftpm", "programs", "servers", "sanitizers", "mutants", "releases", "optimized", "harness", "fresh-system", "fresh-swiftpm"]'
           || '["locks", "reservations", "cli", "service", "docs"]') }}
     container:
       image: swift:6.3-bookworm

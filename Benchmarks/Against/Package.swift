@@ -1,9 +1,7 @@
 // swift-tools-version: 6.2
-import Foundation
 import PackageDescription
 
 let library: String = Context.environment["REDIS_LOCKS_LIBRARY"] ?? "\(Context.packageDirectory)/../.."
-let hasVerdicts: Bool = FileManager.default.fileExists(atPath: "\(library)/Sources/Reservations/Payments")
 
 // For `scripts/bench --against`: the processes that are measured, built with the library in any folder. The sources of
 // lock-client are links to those of the harness.
@@ -15,15 +13,12 @@ let package = Package(
         .target(name: "CRawRedis", linkerSettings: [.linkedLibrary("hiredis")]),
         .executableTarget(
             name: "lock-client",
-            dependencies: ["CRawRedis", .product(name: "RedisLocks", package: "swift-redis-locks")],
-            // Version 0.1.0 has no `LockMode`.
-            swiftSettings: [.define("WITHOUT_MODES")]),
+            dependencies: ["CRawRedis", .product(name: "RedisLocks", package: "swift-redis-locks")]),
         .executableTarget(
             name: "reservation-client",
             dependencies: ["RedisLocks", "Reservations", "ReservationsPostgreSQL", "ReservationsSQLite"].map {
                 .product(name: $0, package: "swift-redis-locks")
-            },
-            swiftSettings: hasVerdicts ? [.define("VERDICTS")] : []),
+            }),
     ],
     swiftLanguageModes: [.v6]
 )

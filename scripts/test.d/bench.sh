@@ -38,7 +38,7 @@ fields = """workload impl nodes workers ops_per_s p50_us p99_us p999_us ratio_to
     fairness errors server_version machine command commit""".split()
 for row in rows:
     assert not set(fields) - set(row), set(fields) - set(row)
-    assert row["workload"] == "a" and row["errors"] == 0, row
+    assert row["workload"] == "one-task" and row["errors"] == 0, row
     assert abs(row["commands_per_op"] - 2) < 0.01, row
     # A quick run may have too few pairs for the highest percentiles.
     percentiles = [row[name] for name in ("p50_us", "p99_us", "p999_us") if row[name] is not None]
@@ -46,7 +46,7 @@ for row in rows:
     # Lower bounds, which hold on any machine: a pair is two round trips.
     assert row["round_trip_us"] > row["added_round_trip_us"] and row["p50_us"] > 2 * row["added_round_trip_us"], row
     assert row["server_cpu_us_per_op"] > 0, row
-    assert row["command"].startswith("scripts/bench --quick --only a "), row
+    assert row["command"].startswith("scripts/bench --quick --only one-task "), row
     assert row["quick"] is True, row
 assert next(row for row in rows if row["impl"] == "raw")["ratio_to_raw"] == 1
 PYTHON
@@ -158,10 +158,10 @@ PYTHON
 
 # The paths of output files are relative to the caller's directory.
 from_elsewhere() {
-    (cd "$work" && "$bench" --quick --only a --json "$work/run.json" --markdown=run.md)
+    (cd "$work" && "$bench" --quick --only one-task --json "$work/run.json" --markdown=run.md)
 }
 
-check 'a quick run accepts the former name of a workload' from_elsewhere
+check 'a quick run writes its reports to the directory of the caller' from_elsewhere
 check 'the JSON rows of a quick run have all fields, with plausible values' json_is_right
 check 'the Markdown table of a quick run has a row for the raw loop' grep -qE '^\| raw \|' "$work/run.md"
 check 'a quick run of the contention workloads succeeds' \
@@ -182,7 +182,7 @@ check 'an unknown workload is refused' refuses "$bench" --only nonsense
 expected='is no commit of this repository'
 check 'an unknown commit is refused' refuses "$bench" --against nonsense
 expected='cannot be reached'
-check 'a run with an unreachable server fails and says so' refuses "$bench" --quick --only a --node redis://127.0.0.1:1
+check 'a run with an unreachable server fails and says so' refuses "$bench" --quick --only one-task --node redis://127.0.0.1:1
 check 'no operation exceeds its counter limits' "$bench" --counters
 
 echo "$passed passed, $failed failed"

@@ -46,13 +46,6 @@ build_install() { Tests/Compatibility/install; }
 build_readme() { Tests/Manual/run-readme; }
 
 build_fleet() { Tests/Compatibility/mixed-fleet --build; }
-build_older_fleets() {
-    local version
-    REDIS_LOCKS_TESTS=all build "${debug_root[@]}" || return
-    for version in $(older_releases); do Tests/Compatibility/mixed-fleet "$version" --build || return; done
-}
-build_released_services() { Tests/Compatibility/imports --build; }
-older_releases() { releases | sed '$d'; }
 
 # Builds with the traits of Examples, which shares this build folder.
 build_workers() {

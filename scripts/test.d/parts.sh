@@ -48,17 +48,8 @@ part_mutants() {
 }
 
 part_releases() {
-    local version
-    for version in $(older_releases); do
-        $phase reservations older_fleets "a shop beside $version" limited 600 Tests/Compatibility/mixed-fleet "$version" --shop
-        $timed_phase locks older_fleets "locks beside $version" limited 1200 Tests/Compatibility/mixed-fleet "$version"
-    done
     $phase locks,reservations install 'install by a git URL' true
     $phase docs readme "the README's package" true
-}
-
-part_imports() {
-    $phase service released_services 'imports beside the releases' limited 900 Tests/Compatibility/imports
 }
 
 part_optimized() {

@@ -69,9 +69,6 @@ ci_phases() {
     $phase all - scripts/lint scripts/lint
     for script in scripts/tests/*.sh; do $phase cli - "$script" limited 600 "$script"; done
     $phase locks,reservations root "the library's other tests" patient_tests . --filter "$library_tests" --skip "$skipped"
-    $phase locks root 'public API of locks' Tests/Compatibility/api RedisLocks RedisLocksTesting
-    $phase reservations root 'public API of reservations' \
-        Tests/Compatibility/api Reservations ReservationsPostgreSQL ReservationsSQLite
     [[ -n $areas ]] || docs_phases root
     $phase cli,service examples "the programs' other tests" patient_tests Examples --filter "$examples_tests" --skip "$skipped"
     $phase locks,reservations thread_sanitizer 'thread sanitizer' thread_sanitizer_on_first_tier

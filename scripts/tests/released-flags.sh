@@ -14,10 +14,6 @@ lists=$ROOT/Tests/Compatibility/Released
 mkdir -p "$work"/{bin,scripts,Examples,Benchmarks/Peers,Benchmarks/.build-peers}
 find "$ROOT/scripts" -maxdepth 1 -type f -exec cp -p {} "$work/scripts" \;
 printf '%s\n' 'require_packages() { :; }' 'settle_disk() { :; }' >>"$work/scripts/lib.sh"
-# scripts/simulate copies and patches these files.
-mkdir "$work/Tests"
-cp -R "$ROOT"/{Package.swift,Sources} "$work"
-cp -R "$ROOT"/Tests/{Support,Tools} "$work/Tests"
 # Make scripts/bench treat the peer libraries as installed.
 touch "$work/Benchmarks/Peers/requirements.txt" "$work/Benchmarks/.build-peers/installed.txt"
 cat >"$work/bin/program" <<'FAKE'
@@ -74,11 +70,10 @@ passes() {
     local script=$1 program=$2 words=("${@:3}") before=()
     case $program:$3 in
         redis-locks-counters:*) before=(--counters) ;;
-        lock-worker:--count) before=(--latency) ;;
         redislock:*) before=(locks) ;;
     esac
     # Use a workload's name as the value, because scripts/bench validates it and the other scripts take anything.
-    if [[ ${4-} == VALUE* ]]; then words=("$3" a); fi
+    if [[ ${4-} == VALUE* ]]; then words=("$3" one-task); fi
     says "^ran $program(-stripped)? (.* )?${words[*]} " "$script" "${before[@]+"${before[@]}"}" "${words[@]}"
 }
 
@@ -98,10 +93,6 @@ has() {
     : >"$work/out"
     case $* in
         *' script') [[ -x $work/scripts/$1 ]] ;;
-        # The program of this script ignores unknown flags, so check its help text too.
-        torture-reservations/*)
-            passes "${1%/*}" "${1#*/}" "${@:3}" && says "\[$3 ([a-z|]*\|)?${4/VALUE/[A-Za-z]+}[]|]" "${1%/*}" --help
-            ;;
         */*) passes "${1%/*}" "${1#*/}" "${@:3}" ;;
         *' help '*) says "$3([^a-z-]|\$)" "$1" --help ;;
         *' flag -h' | *' flag --help') says "scripts/$1" "$1" "$3" ;;
@@ -110,20 +101,10 @@ has() {
         'bench flag --micro') says '^ran swift package .* benchmark ' bench --micro ;;
         'bench flag --instructions') says '^ran redis-locks-counters.* --instructions ' bench --instructions ;;
         'demo runs '*) demonstrates "$3" ;;
-        'simulate flag --check') says '^ran simulate --check ' simulate --check ;;
         'test flag --full' | 'test flag --ci' | 'test flag --unit') needs_swift test "$3" ;;
         'test area '*) needs_swift test "$3" ;;
         'bench flag --against VALUE') answers 1 bench --against nowhere && grep -q 'is no commit' "$work/out" ;;
         'demo word failover') says '^ran redislock demo --failover ' demo failover ;;
-        'simulate flag --build') answers 0 simulate --build ;;
-        'torture flag --failovers' | 'torture flag --slot-moves') says "^ran lock-worker ${3#--} " torture "$3" ;;
-        'with-redis flag --sentinel' | 'with-redis flag --cluster')
-            says "^redis\+${3#--}://" with-redis "$3" -- printenv REDIS_URL
-            ;;
-        'torture flag --latency') says '^ran lock-worker latency ' torture --latency ;;
-        'with-redis flag -n VALUE') says '^redis://[^,]+,redis://[^,]+$' with-redis -n 2 -- printenv REDISLOCK_NODES ;;
-        'with-redis variable '*) (unset "$3" && says '^redis://' with-redis -n 2 -- printenv "$3") ;;
-        'with-redis status program') PROGRAM_STATUS=7 answers 7 with-redis -- program ;;
         *' status program') PROGRAM_STATUS=7 answers 7 "$1" ;;
         *' status 1') needs_swift "$1" ;;
         *' status 64') answers 64 "$1" --nonsense ;;

@@ -11,13 +11,12 @@ source "$(dirname -- "${BASH_SOURCE[0]}")/tally"
 explain() { cat "$work/out" >&2; }
 
 mkdir -p "$work"/{bin,scripts/{tests,test.d},Examples,Benchmarks}
-mkdir -p "$work"/Tests/{Compatibility/Released,Manual,Locks/{ATests,LongTests,Interop,Model},Support/BTests,Reservations/CTests}
+mkdir -p "$work"/Tests/{Compatibility,Manual,Locks/{ATests,LongTests,Interop,Model},Support/BTests,Reservations/CTests}
 mkdir -p "$work"/{,Examples/,Benchmarks/}.build{,-debug}/debug "$work/Examples/Tests/RedislockTests"
 cp "$ROOT"/scripts/{test,demo,lib.sh} "$work/scripts"
 cp -R "$ROOT/.ci" "$work"
 unset REDIS_LOCKS_INCREMENTAL NEWER_DATABASES
 cp "$ROOT"/scripts/test.d/{phases,builds,selection,commands,sanitizers,tiers,parts,current-servers}.sh "$work/scripts/test.d"
-printf '%s\n' '0.1.0 a' '0.2.0 b' >"$work/Tests/Compatibility/Released/releases.txt"
 cat >>"$work/scripts/test.d/sanitizers.sh" <<'FAKE'
 build_thread_sanitizer() { swift build --sanitize=thread; }
 run_thread_sanitizer() { swift test --sanitize=thread --skip "$1"; }
@@ -53,7 +52,7 @@ for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$
 FAKE
 chmod +x "$work"/bin/*
 for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,alerts,cronsim,browser,openapi,bench,fresh-system}.sh} \
-    scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{api,mixed-fleet,imports,install} \
+    scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{mixed-fleet,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
     {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
     cp "$work/bin/swift" "$work/$script"
@@ -74,8 +73,8 @@ REDIS_LOCKS_TESTS=all REDISLOCK_NODES=exported PGSSLMODE=require check 'scripts/
 for call in '^(ATests|LongTests|BTests)' '^(CTests)' 'only RedislockCoreTests,'; do check "the first tier runs $call" called "$call"; done
 check 'the first tier builds only the default targets' called 'only ATests,CTests, ['
 ci=(some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
-    check-docs check-readme 'api Reservations' released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
-full=('--traits TLS' sanitize=address 'mixed-fleet 0.1.0 [' 'mixed-fleet 0.1.0 --shop' 'simulate --check [' '-c release' 'imports  [' 'install  [' 'torture --failovers'
+    check-docs check-readme released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
+full=('--traits TLS' sanitize=address 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh alerts.sh cronsim.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
 for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done
 check 'tests get a closed port instead of the server that the environment names' called 'tests.xml [redis://127.0.0.1:1 ]'

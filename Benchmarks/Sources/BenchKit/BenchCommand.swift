@@ -94,7 +94,7 @@ public struct BenchCommand: AsyncParsableCommand {
         return words.joined(separator: " ")
     }
 
-    static let workloads = Workload.all.map(\.name) + Workload.formerNames.keys.sorted()
+    static let workloads = Workload.all.map(\.name)
 
     /// Rejects invalid arguments before anything is measured.
     public func validate() throws {

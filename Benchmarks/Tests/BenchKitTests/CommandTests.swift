@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test func `the options select the workloads, the rounds and the number of servers`() throws {
-        let command = try BenchCommand.parse(["--quick", "--only", "a", "--only", "b", "--rounds", "3"])
+        let command = try BenchCommand.parse(["--quick", "--only", "one-task", "--only", "many-tasks", "--rounds", "3"])
         #expect(command.options.isQuick && command.options.rounds == 3)
         #expect(Workload.selected(command.only).map(\.nodes) == [1, 1])
     }
@@ -98,8 +98,8 @@ import Testing
     @Test func `scripts/bench lists the same workloads as the harness`() throws {
         let root = (1...4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
         let script = try String(contentsOf: root.appendingPathComponent("scripts/bench"), encoding: .utf8)
-        let list = try #require(script.firstMatch(of: /\nworkloads=\(([^)]*)\)\nformer_names=\(([^)]*)\)/))
-        let names = "\(list.1) \(list.2)".replacing("\"", with: "").split(whereSeparator: \.isWhitespace)
+        let list = try #require(script.firstMatch(of: /\nworkloads=\(([^)]*)\)/))
+        let names = list.1.split(whereSeparator: \.isWhitespace)
         #expect(names.map(String.init).sorted() == BenchCommand.workloads.sorted())
     }
 
@@ -121,14 +121,6 @@ import Testing
         #expect(again.options == first.options && again.delays == first.delays && again.only == first.only)
         let given = try BenchCommand.parse(["--node", "redis://:secret@127.0.0.1:1"])
         #expect(given.commandLine == "scripts/bench --node URL --rounds 5 --seconds 2.0")
-    }
-
-    @Test func `a former name runs the same workload, which is reported under the name that was used`() {
-        for (former, name) in Workload.formerNames {
-            #expect(Workload.selected([former]).map(\.name) == [former])
-            #expect(Workload.selected([former]).map(\.title) == Workload.all.filter { $0.name == name }.map(\.title))
-        }
-        #expect(Workload.selected(["one-task", "a"]).map(\.name) == ["one-task"])
     }
 
     @Test func `the scale workload assigns each name to exactly one worker`() {

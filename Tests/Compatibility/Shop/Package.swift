@@ -7,7 +7,7 @@ let package = Package(
     name: "Shop",
     platforms: [.macOS(.v15)],
     // SwiftPM refuses unsafe flags only in a dependency by version. Tests/Compatibility/install sets the variable.
-    dependencies: [.package(url: Context.environment["REDIS_LOCKS_URL"] ?? "", from: "0.7.0")],
+    dependencies: [.package(url: Context.environment["REDIS_LOCKS_URL"] ?? "", from: "1.0.0")],
     targets: [
         .executableTarget(name: "Shop", dependencies: products.map { .product(name: $0, package: "swift-redis-locks") })
     ]

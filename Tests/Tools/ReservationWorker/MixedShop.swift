@@ -13,40 +13,13 @@ struct MixedShop {
     private let answers = Pipe()
     private let shirt = [Line(.counted("shirt"))]
 
-    /// The codes with which the release refuses a request that an item's terms or a verdict forbid.
-    private struct Refusals {
-        var limit = "buyer-limit"
-        var closed = "item-closed"
-        var beforeWindow = "item-not-open"
-        var afterWindow = "item-closed"
-        var refusedPayment = "hold-expired"
-
-        /// 0.1.0 knows no terms.
-        static func unaware(_ code: String) -> Refusals {
-            Refusals(limit: code, closed: code, beforeWindow: code, afterWindow: code)
-        }
-
-        /// 0.2.0 knows no windows of sale.
-        static func unawareOfWindows(_ code: String) -> Refusals {
-            Refusals(beforeWindow: code, afterWindow: code)
-        }
-    }
-
-    static func run(till: String, knowsTerms: Bool, knowsWindows: Bool, knowsVerdicts: Bool) async throws {
-        func refusals(withoutTerms: String, withoutWindows: String) -> Refusals {
-            guard knowsTerms else { return .unaware(withoutTerms) }
-            return knowsWindows ? Refusals() : .unawareOfWindows(withoutWindows)
-        }
+    static func run(till: String) async throws {
         try await withTemporaryDirectory { folder in
             let path = "\(folder)/shop.sqlite"
-            // In SQLite only a trigger can refuse, and an older process reports that as a failure.
-            var codes = refusals(withoutTerms: "failed", withoutWindows: "failed")
-            if !knowsVerdicts { codes.refusedPayment = "failed" }
-            try await MixedShop(SQLiteReservationStore.open(path)).run(till, at: path, codes)
+            try await MixedShop(SQLiteReservationStore.open(path)).run(till, at: path)
         }
         try await PostgreSQLTestCluster.with { cluster in
-            try await MixedShop(PostgreSQLReservationStore(url: cluster.url))
-                .run(till, at: cluster.url, refusals(withoutTerms: "out-of-stock", withoutWindows: "item-closed"))
+            try await MixedShop(PostgreSQLReservationStore(url: cluster.url)).run(till, at: cluster.url)
         }
         say("2 passed, 0 failed")
     }
@@ -55,7 +28,7 @@ struct MixedShop {
         (self.store, service) = (store, try ReservationService(store: store))
     }
 
-    private func run(_ till: String, at place: String, _ refusals: Refusals) async throws {
+    private func run(_ till: String, at place: String) async throws {
         // The process exits when its input is closed, so it cannot outlive this one.
         let process = Process()
         (process.executableURL, process.arguments) = (URL(filePath: till), [place])
@@ -77,16 +50,16 @@ struct MixedShop {
         }
         try expect("buy ann atomic", "confirmed")
         let strategies = ["atomic", "optimistic", "pessimistic"]
-        for strategy in strategies { try expect("buy ann \(strategy)", refusals.limit) }
+        for strategy in strategies { try expect("buy ann \(strategy)", "buyer-limit") }
         try await serveInLine("ann")
         try expect("ticket ann", "[0] available")
 
         try await service.inventory.close("shirt", actor: "test")
-        for strategy in strategies { try expect("buy bob \(strategy)", refusals.closed) }
+        for strategy in strategies { try expect("buy bob \(strategy)", "item-closed") }
         try await service.inventory.reopen("shirt", actor: "test")
         let windows = [
-            (SaleWindow(opensAt: Date() + 3_600), refusals.beforeWindow),
-            (SaleWindow(closesAt: Date() - 1), refusals.afterWindow),
+            (SaleWindow(opensAt: Date() + 3_600), "item-not-open"),
+            (SaleWindow(closesAt: Date() - 1), "item-closed"),
         ]
         for (window, refusal) in windows {
             try await service.inventory.set(terms: [ItemTerms("shirt", window: window)], actor: "test")
@@ -102,11 +75,11 @@ struct MixedShop {
         )
         let hold = try await service.reserve(shirt, for: "cid")
         let cart = try await service.orders.change(hold.id, to: shirt + shirt, for: "cid", key: "k")
-        try expect("buy cid atomic", refusals.limit)
+        try expect("buy cid atomic", "buyer-limit")
         _ = try await service.orders.giveBack(shirt, of: service.confirm(cart.id, for: "cid").id, for: "cid", key: "k")
         try expect("buy cid atomic", "confirmed")
         try await sellSeveralItems()
-        try await refusePayment(as: refusals.refusedPayment)
+        try await refusePayment()
         try expect("audit", "[]")
         try check(try await store.audit(grace: .zero).isClean, "The audit has findings.")
         await store.close()
@@ -149,14 +122,14 @@ struct MixedShop {
         try check(batches.contains { Set($0.map(\.lines)).count > 1 }, "No batch had several items.")
     }
 
-    private func refusePayment(as code: String) async throws {
+    private func refusePayment() async throws {
         let claim = Claim(
             id: .make(), holder: "dan", cart: Cart(trusted: shirt), ttl: .milliseconds(1), totalHold: .seconds(1),
             maximumLiveHolds: nil, request: nil)
         _ = try await store.claim(claim, by: .atomic)
         try await waitUntil("the hold has expired") { try await service.status(claim.id, for: "dan").state == .expired }
         try same(try await service.applyPayment("환불", to: claim.id, for: "dan"), .refused(.expired), "The verdict")
-        try expect("late \(claim.id) 환불", code)
+        try expect("late \(claim.id) 환불", "hold-expired")
         try expect("late \(claim.id) second", "confirmed")
         let sale = try await service.status(claim.id, for: "dan")
         try same(try await service.applyPayment("second", to: claim.id, for: "dan"), .sold(sale), "The verdict")

@@ -29,11 +29,8 @@ case "line-owner":
     try await LineOwner.run(arguments.dropFirst())
 case "line-steps":
     exit(try await LineSteps.run(arguments.dropFirst()) ? 0 : 1)
-case "mixed-shop" where arguments.count >= 2:
-    try await MixedShop.run(
-        till: arguments[1], knowsTerms: !arguments.contains("--without-terms"),
-        knowsWindows: !arguments.contains("--without-windows"),
-        knowsVerdicts: !arguments.contains("--without-verdicts"))
+case "mixed-shop" where arguments.count == 2:
+    try await MixedShop.run(till: arguments[1])
 case "torture":
     exit(try await Torture.run(arguments.dropFirst()) ? 0 : 1)
 default:

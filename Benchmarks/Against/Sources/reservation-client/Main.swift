@@ -57,12 +57,10 @@ struct Main {
             try await sell(demand, in: service, buyers: buyers, seconds: seconds, processes: processes)
         }
         if demand.options.contains("consume") {
-            #if VERDICTS
-                guard let store = store as? any ConsumerStore else {
-                    throw Failure(message: "The store keeps no consumers.")
-                }
-                try await FeedWatch().run(options.prefix + "feed", on: store, locks: locks, during: sale)
-            #endif
+            guard let store = store as? any ConsumerStore else {
+                throw Failure(message: "The store keeps no consumers.")
+            }
+            try await FeedWatch().run(options.prefix + "feed", on: store, locks: locks, during: sale)
         } else {
             try await sale()
         }
@@ -173,11 +171,9 @@ struct Main {
                 if demand.options.contains("confirm") {
                     _ = try await service.confirm(hold.id, for: hold.holder, key: "payment")
                 }
-                #if VERDICTS
-                    if demand.options.contains("pay") {
-                        _ = try await service.applyPayment("payment", to: hold.id, for: hold.holder)
-                    }
-                #endif
+                if demand.options.contains("pay") {
+                    _ = try await service.applyPayment("payment", to: hold.id, for: hold.holder)
+                }
                 tally.latencies.append(.now - start)
             } catch {
                 if error.code.httpStatus == 409, demand.stock[0].bucket.kind == .seat { break }

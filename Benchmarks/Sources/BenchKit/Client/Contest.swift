@@ -39,13 +39,9 @@ struct Contest: Sendable, Equatable, Codable {
         while case let asked = raw_now_ns(), asked < end {
             var hold: Hold
             if isFair {
-                #if WITHOUT_MODES
-                    preconditionFailure("Only the plain lock is compared with other commits.")
-                #else
-                    hold = try await locks.withLock(name, as: .fair, ttl: Self.ttl, wait: Self.wait) {
-                        try await keep($0, as: worker)
-                    }
-                #endif
+                hold = try await locks.withLock(name, as: .fair, ttl: Self.ttl, wait: Self.wait) {
+                    try await keep($0, as: worker)
+                }
             } else if hasBody {
                 hold = try await locks.withLock(name, ttl: Self.ttl, wait: Self.wait) { try await keep($0, as: worker) }
             } else {

@@ -100,7 +100,7 @@ struct FairnessWorkload {
 
     private func entries(for situation: Situation, far: Servers) -> [Entry] {
         guard let near = near.first(situation.nodes), let far = far.first(situation.nodes) else { return [] }
-        // The clients that are built for other commits have no modes.
+        // Only the plain lock is compared with other commits.
         let builds: [Build] = situation.isFair ? RunOptions().builds : context.options.builds
         return builds.enumerated().map { index, build in
             let title: String = "\(build.name), \(situation.title)"

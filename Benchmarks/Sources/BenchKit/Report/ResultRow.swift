@@ -107,11 +107,7 @@ extension ResultRow {
             "errors": .number(Double(errors)), "server_version": .text(serverVersion), "machine": .text(machine),
             "command": .text(command), "commit": .text(commit),
         ]
-        let ratios = [
-            ("ratio_to_raw", ratioToRaw), ("ratio_to_plain", ratioToPlain),
-            // Deprecated: the raw loop itself waits for a majority.
-            ("ratio_to_majority", nodes > 1 ? ratioToRaw : nil),
-        ]
+        let ratios = [("ratio_to_raw", ratioToRaw), ("ratio_to_plain", ratioToPlain)]
         for (name, spread) in ratios + spreads.map({ ($0.key, $0.value) }) {
             fields[name] = .optional(spread?.median)
             fields["\(name)_min"] = .optional(spread?.min)

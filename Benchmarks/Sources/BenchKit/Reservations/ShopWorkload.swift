@@ -44,8 +44,7 @@ struct ShopWorkload {
         guard !context.options.clients.isEmpty else {
             throw BenchmarkError("The workload shop needs its client built; use it through scripts/bench.")
         }
-        return try await ShopWorkload(name: "shop", context: context).run(
-            ordinary + (context.options.isComparison ? [] : withVerdicts))
+        return try await ShopWorkload(name: "shop", context: context).run(ordinary + withVerdicts)
     }
 
     private static let ordinary: [Situation] =
@@ -66,7 +65,6 @@ struct ShopWorkload {
                 options: ["bystander", "by-item"], strategies: ["locked"], store: .pooled),
         ]
 
-    /// An older version may lack these calls.
     private static let withVerdicts: [Situation] = [
         carts("applyPayment, 4 processes", processes: 4, options: ["pay"], strategies: ["atomic"]),
         carts("with a consumer, 4 processes", processes: 4, options: ["confirm", "consume"], strategies: ["atomic"]),

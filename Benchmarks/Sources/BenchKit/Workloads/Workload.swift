@@ -38,23 +38,9 @@ struct Workload: Sendable {
             TopologyWorkload.workload, FairnessWorkload.workload, FairnessWorkload.thousandClients,
         ] + ReservationWorkloads.all
 
-    /// Deprecated names, each with the present one.
-    static let formerNames = [
-        "a": "one-task", "a'": "one-core", "b": "many-tasks", "c": "one-task-redlock", "d": "many-tasks-redlock",
-        "e": "renewal", "f": "stopped-node", "g": "fencing", "owners": "many-processes", "hold": "contention",
-        "wake": "wake-up", "crowd": "many-waiters", "crossover": "many-items", "w1": "flash-sale",
-        "w2": "skewed-demand", "w3": "seat-map", "w4": "carts", "w5": "stays", "w6": "lifecycle", "w8": "waiting-line",
-    ]
-
-    /// Returns the workloads with these names. Each keeps the name that was given, because scripts look for it in the
-    /// report.
+    /// Returns the workloads with these names, or the default ones if there are no names.
     static func selected(_ names: [String]) -> [Workload] {
         if names.isEmpty { return all.filter(\.isDefault) }
-        return all.compactMap { workload in
-            guard let name = names.first(where: { formerNames[$0] ?? $0 == workload.name }) else { return nil }
-            var named = workload
-            named.name = name
-            return named
-        }
+        return all.filter { names.contains($0.name) }
     }
 }

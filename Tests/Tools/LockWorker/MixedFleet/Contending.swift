@@ -1,20 +1,15 @@
+import HistoryChecking
 import Metrics
 import RedisLocks
 import TestSupport
-
-// Tests/Compatibility/mixed-fleet also builds this file against each release. 0.1.0 has no HistoryChecking, and only
-// the plain lock.
-#if canImport(HistoryChecking)
-    import HistoryChecking
-#else
-    import RedisLocksTesting
-#endif
 
 /// One process of a mixed fleet. Its tasks increment a counter under the lock until the file `--stop` exists.
 ///
 /// The store checks no tokens, so an update is lost if exclusion fails. The file `--stats` gets a line `wrote TOKEN`
 /// for each increment, and `handed-off COUNT` whenever that count has grown. A reader writes `read TOKEN` and `holders
 /// COUNT` instead, and a job adds `ran OCCURRENCE`.
+///
+/// Tests/Compatibility/mixed-fleet also builds this file against the latest release.
 struct Contending {
     private let mode: String
     private let client: Client
@@ -75,14 +70,12 @@ struct Contending {
             try await Companions(client: client).accompany(on: locks) {
                 try await increment { try await locks.acquire(client.names, wait: client.wait) }
             }
-        #if canImport(HistoryChecking)
-            case "fair": try await increment { try await NamedMode.fair.acquire(from: locks, for: client) }
-            case "in-turn":
-                let next = NamedMode.allCases[holds % NamedMode.allCases.count]
-                try await increment { try await next.acquire(from: locks, for: client) }
-            case "reader": try await read(locks)
-            case "job": try await runJob(locks)
-        #endif
+        case "fair": try await increment { try await NamedMode.fair.acquire(from: locks, for: client) }
+        case "in-turn":
+            let next = NamedMode.allCases[holds % NamedMode.allCases.count]
+            try await increment { try await next.acquire(from: locks, for: client) }
+        case "reader": try await read(locks)
+        case "job": try await runJob(locks)
         default: throw TestSupportError("There is no mode \(mode).")
         }
     }
@@ -97,25 +90,23 @@ struct Contending {
         }
     }
 
-    #if canImport(HistoryChecking)
-        private func read(_ locks: RedisLocks) async throws {
-            _ = try await client.recorder.withLease(client: client.name, names: client.names) {
-                try await NamedMode.shared.acquire(from: locks, for: client)
-            } body: { lease, _ in
-                stats.append("read \(lease.fencingToken)")
-                stats.append("holders \(try await locks.status(of: lease.name).holders.count)")
-            }
+    private func read(_ locks: RedisLocks) async throws {
+        _ = try await client.recorder.withLease(client: client.name, names: client.names) {
+            try await NamedMode.shared.acquire(from: locks, for: client)
+        } body: { lease, _ in
+            stats.append("read \(lease.fencingToken)")
+            stats.append("holders \(try await locks.status(of: lease.name).holders.count)")
         }
+    }
 
-        /// An occurrence is due every 20 ms, by a clock that all processes share.
-        private func runJob(_ locks: RedisLocks) async throws {
-            let occurrence = HistoryClock.system.now / 20_000_000
-            try await locks.runOnce(client.names[0], occurrence: occurrence, wait: client.wait) { lease in
-                let read = try await store.perform("read", token: lease.fencingToken)
-                _ = try await store.perform("write", token: lease.fencingToken, value: read.value + 1)
-                stats.append("wrote \(lease.fencingToken)")
-                stats.append("ran \(occurrence)")
-            }
+    /// An occurrence is due every 20 ms, by a clock that all processes share.
+    private func runJob(_ locks: RedisLocks) async throws {
+        let occurrence = HistoryClock.system.now / 20_000_000
+        try await locks.runOnce(client.names[0], occurrence: occurrence, wait: client.wait) { lease in
+            let read = try await store.perform("read", token: lease.fencingToken)
+            _ = try await store.perform("write", token: lease.fencingToken, value: read.value + 1)
+            stats.append("wrote \(lease.fencingToken)")
+            stats.append("ran \(occurrence)")
         }
-    #endif
+    }
 }

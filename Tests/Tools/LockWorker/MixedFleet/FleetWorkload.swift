@@ -20,9 +20,6 @@ enum FleetWorkload: String, CaseIterable {
         var names = ["b"]
     }
 
-    /// Whether the release must have more than the plain lock.
-    var needsTickets: Bool { [.fair, .shared, .jobs].contains(self) }
-
     var tasks: Int { self == .handOff ? 4 : 1 }
 
     /// How often the lock must pass from one version to the other, both before and after a fault.

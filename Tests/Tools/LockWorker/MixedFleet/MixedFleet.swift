@@ -8,9 +8,9 @@ struct MixedFleet {
     let kind: FleetServers.Kind
     let workload: FleetWorkload
 
-    /// Runs every combination that the release supports, and returns whether all passed.
+    /// Runs every combination, and returns whether all passed.
     static func run(_ arguments: Arguments) async throws -> Bool {
-        let fleets = all(released: try arguments.string("released"), isPlainOnly: arguments.isSet("plain-only"))
+        let fleets = all(released: try arguments.string("released"))
         // These mostly wait for quarantines and pauses, so they run concurrently with the others.
         async let prefixed = failures(of: fleets.filter { $0.workload == .prefixed })
         let failed = await failures(of: fleets.filter { $0.workload != .prefixed }) + prefixed
@@ -29,19 +29,17 @@ struct MixedFleet {
         return failed
     }
 
-    private static func all(released: String, isPlainOnly: Bool) -> [MixedFleet] {
+    private static func all(released: String) -> [MixedFleet] {
         var plans: [(FleetServers.Kind, [FleetWorkload])] = []
         for count in [1, 3] {
-            let workloads = FleetWorkload.allCases.filter { $0 != .prefixed && (!isPlainOnly || !$0.needsTickets) }
+            let workloads = FleetWorkload.allCases.filter { $0 != .prefixed }
             plans.append((.nodes(count, isGuarded: false), workloads))
             // Skip the queued modes here. They use the plain lock's restart guard, and its quarantines are slow.
             plans.append((.nodes(count, isGuarded: true), [.oneName, .handOff, .sets]))
         }
-        if !isPlainOnly {
-            plans.append((.failover, [.batches, .shared, .prefixed]))
-            plans += [1, 3].map { (.nodes($0, isGuarded: true), [.prefixed]) }
-            plans += [true, false].map { (.newTerm(isRecordedByRelease: $0), [.oneName]) }
-        }
+        plans.append((.failover, [.batches, .shared, .prefixed]))
+        plans += [1, 3].map { (.nodes($0, isGuarded: true), [.prefixed]) }
+        plans += [true, false].map { (.newTerm(isRecordedByRelease: $0), [.oneName]) }
         return plans.flatMap { kind, workloads in
             workloads.map { MixedFleet(released: released, kind: kind, workload: $0) }
         }

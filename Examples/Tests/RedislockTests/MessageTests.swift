@@ -38,7 +38,7 @@ struct MessageTests {
         #expect(named.count > 10 && named.subtracting(declared).isEmpty, "\(named.subtracting(declared))")
         // redislock never gives these settings invalid values, or replaces them only as part of a longer phrase.
         let unreachable: Set = [
-            "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "maximumBlocking", "clientName",
+            "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "clientName",
             "shutdownGrace", "minimumValidity", "earlyWarning", "unsafePauseOnly", "unsafeOff", "restartGuard",
             "takesLocks", "checkReady", "jobService", "dismissRun",
         ]

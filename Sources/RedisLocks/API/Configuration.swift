@@ -277,19 +277,6 @@ extension RedisLocks {
             }
         }
 
-        /// A deprecated setting that has no effect, because a task never blocks its thread while it waits for a
-        /// response.
-        ///
-        /// The default is 0. The client still refuses a value outside the range of 0 to 1 ms.
-        @available(*, deprecated, message: "It has no effect: a task never blocks its thread.")
-        public var maximumBlocking: Duration {
-            get { storedMaximumBlocking }
-            set { storedMaximumBlocking = newValue }
-        }
-
-        /// Lets the value be checked without a deprecation warning.
-        private(set) var storedMaximumBlocking: Duration = .zero
-
         /// Whether plain locks that tasks acquire or release at the same moment share one script call.
         ///
         /// The default is `true`, which saves the server work under load. No request waits for a batch to fill, and the

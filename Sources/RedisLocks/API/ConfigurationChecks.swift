@@ -20,9 +20,6 @@ extension RedisLocks.Configuration {
             handOff.maximumTime >= .zero && handOff.maximumTime <= .seconds(3600),
             "`handOff.maximumTime` is \(handOff.maximumTime.inSeconds); it must be from 0 to 1 hour.")
         try require(
-            storedMaximumBlocking >= .zero && storedMaximumBlocking <= .milliseconds(1),
-            "`maximumBlocking` is \(storedMaximumBlocking.inSeconds); it must be from 0 to 1 ms.")
-        try require(
             connectTimeout >= .milliseconds(10) && connectTimeout <= .seconds(60),
             "`connectTimeout` is \(connectTimeout.inSeconds); it must be from 10 ms to 60 s.")
         try require(

@@ -212,7 +212,7 @@ public struct Lease: Sendable {
     /// This method sends nothing to the servers. Under Redlock, prefer ``detach(wait:)``, which first writes the lease
     /// to the nodes that lack it.
     ///
-    /// - Returns: a handle that works once. Pass it to ``RedisLocks/acquire(_:resuming:ttl:)`` to resume the lock.
+    /// - Returns: a handle that works once. Pass it to ``RedisLocks/acquire(_:resuming:ttl:wait:)`` to resume the lock.
     /// - Throws: ``LockError/Code/misconfigured`` if the lease belongs to a body, covers several names, or was granted
     ///   through a server's queue (see ``LockMode``). You then still hold the lease. If the lease has already ended,
     ///   the method throws the same errors as ``checkValid()``.

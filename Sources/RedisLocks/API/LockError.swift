@@ -12,7 +12,7 @@
 /// `docs/reference/errors.md#errors-of-locks` says what to do for each code.
 ///
 /// If you expect that a lock may be taken, call
-/// ``RedisLocks/withLockIfAvailable(_:ttl:release:isolation:_:)-(String,_,_,_,_)``, which returns `nil` in that case
+/// ``RedisLocks/withLockIfAvailable(_:as:ttl:wait:release:isolation:_:)``, which returns `nil` in that case
 /// instead of throwing.
 public struct LockError: Error, Sendable {
     /// The kinds of failure that a lock operation can have.

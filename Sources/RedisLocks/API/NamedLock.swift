@@ -52,8 +52,12 @@ extension RedisLocks {
         let wait: Wait?
         let maximumHold: Duration?
         let release: ReleaseMode
+        var onPosition: (@Sendable (Int) -> Void)?
+        /// Set if the lock takes over a detached lease, instead of waiting for the name.
+        var handle: LockHandle?
 
         /// Waits for the lock, runs `body` under it, and releases it.
+        @inline(__always)  // Saves the client's calls an async frame.
         public func withLock<Result>(
             wait: Wait? = nil, isolation: isolated (any Actor)? = #isolation,
             _ body: nonisolated(nonsending) (Lease) async throws -> Result
@@ -63,6 +67,7 @@ extension RedisLocks {
         }
 
         /// Runs `body` under the lock, or returns `nil` if somebody else holds it. By default, it tries only once.
+        @inline(__always)  // Saves the client's calls an async frame.
         @discardableResult
         public func withLockIfAvailable<Result>(
             wait: Wait = .zero, isolation: isolated (any Actor)? = #isolation,
@@ -75,6 +80,7 @@ extension RedisLocks {
         }
 
         /// Waits for the lock, and returns a lease that you must release.
+        @inline(__always)  // Saves the client's calls an async frame.
         public func acquire(wait: Wait? = nil) async throws(LockError) -> Lease {
             try await client.acquire(request(wait: wait, hasBody: false))
         }
@@ -128,8 +134,28 @@ extension RedisLocks {
             }
         }
 
+        func reporting(to onPosition: (@Sendable (Int) -> Void)?) -> NamedLock {
+            var lock = self
+            lock.onPosition = onPosition
+            return lock
+        }
+
+        func resuming(_ handle: LockHandle) -> NamedLock {
+            var lock = self
+            lock.handle = handle
+            return lock
+        }
+
         func request(wait: Wait?, hasBody: Bool) throws(LockError) -> LockRequest {
-            let wait: Wait? = wait ?? self.wait
+            if let handle {
+                return try client.request(names[0], resuming: handle, ttl: ttl, wait: wait, hasBody: hasBody)
+            }
+            var request: LockRequest = try requestForNames(wait: wait ?? self.wait, hasBody: hasBody)
+            request.onPosition = onPosition
+            return request
+        }
+
+        private func requestForNames(wait: Wait?, hasBody: Bool) throws(LockError) -> LockRequest {
             guard let maximumHold else {
                 return try client.request(names, as: mode, ttl: ttl, wait: wait, hasBody: hasBody)
             }

@@ -111,18 +111,6 @@ final class LockClient: Sendable {
         }
     }
 
-    /// Returns `nil` if somebody else holds the lock.
-    func acquireIfAvailable(_ names: [String], as mode: LockMode = .exclusive, ttl: Duration?, wait: Wait = .zero)
-        async throws(LockError)
-        -> Lease?
-    {
-        do {
-            return try await acquire(request(names, as: mode, ttl: ttl, wait: wait, hasBody: false))
-        } catch  where error.code == .waitTimedOut {
-            return nil
-        }
-    }
-
     /// Inlining this would enlarge the async frame of `acquire`. That frame would then no longer fit into a task's first
     /// slab of memory, and each waiting task would take another kilobyte.
     @inline(never)

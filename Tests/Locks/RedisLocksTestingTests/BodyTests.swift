@@ -6,16 +6,6 @@ private final class Unshared {
     var count = 0
 }
 
-/// A protocol that an application might define in order to replace the client in its tests.
-private protocol Locking {
-    func withLock<Result: Sendable>(
-        _ name: String, ttl: Duration?, wait: Wait?, release: ReleaseMode,
-        _ body: @escaping @Sendable (Lease) async throws -> Result
-    ) async throws -> Result
-}
-
-extension RedisLocks: Locking {}
-
 @Suite("Lock bodies as ordinary closures", .timeLimit(.minutes(5)))
 struct BodyTests {
     private actor Account {
@@ -124,17 +114,6 @@ struct BodyTests {
         try await LockTestBed.with { bed async throws in
             #expect(try await bed.locks.withLock("job") { _ in Int?.none } == nil)
             #expect(try await bed.locks.withLockIfAvailable("job") { _ in Int?.none } == .some(nil))
-        }
-    }
-
-    @Test("A Sendable body is still accepted through a method reference and through a protocol")
-    func sendable() async throws {
-        try await LockTestBed.with { bed async throws in
-            let method: (String, Duration?, ReleaseMode, @escaping @Sendable (Lease) -> Int) async throws -> Int? =
-                bed.locks.withLockIfAvailable(_:ttl:release:_:)
-            #expect(try await method("job", nil, .confirmed) { _ in 1 } == 1)
-            let locking: any Locking = bed.locks
-            #expect(try await locking.withLock("job", ttl: nil, wait: nil, release: .confirmed) { _ in 2 } == 2)
         }
     }
 

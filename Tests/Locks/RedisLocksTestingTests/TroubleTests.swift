@@ -59,31 +59,21 @@ struct TroubleTests {
 
     // MARK: A graceful shutdown
 
-    private struct Candidate: Service {
-        let work: @Sendable () async throws -> Void
-
-        func run() async throws { try await work() }
+    private func group(_ service: RedisLocks.LeaderService) -> ServiceGroup {
+        ServiceGroup(services: [service], logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     }
 
-    private func group(_ work: @escaping @Sendable () async throws -> Void) -> ServiceGroup {
-        ServiceGroup(services: [Candidate(work: work)], logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
-    }
-
-    @Test("A standby stops at a graceful shutdown, leaves the queue, and does not stand again")
+    @Test("A standby stops at a graceful shutdown, and leaves the queue")
     func standby() async throws {
         try await LockTestBed.with { bed in
-            let results = Recorder<Int?>()
             let leader = try await bed.locks.acquire("x", as: .leader())
             let other = try bed.makeClient()
-            let group = group {
-                for _ in 0..<2 { results.record(try await other.withLeadershipUnlessShuttingDown("x") { _ in 1 }) }
-            }
+            let group = group(try other.leaderService("x") { _ in Issue.record("The standby has led.") })
             async let running: Void = group.run()
             await bed.nodes[0].waitForRequests(.acquire, count: 2)
             await group.triggerGracefulShutdown()
             try await running
             await bed.settle()
-            #expect(results.all == [nil, nil])
             #expect(try await bed.locks.status(of: "x").queueLength == 0)
             try await leader.release()
         }
@@ -92,16 +82,14 @@ struct TroubleTests {
     @Test("A leader finishes its work after a graceful shutdown, and resigns")
     func leader() async throws {
         try await LockTestBed.with { bed in
-            let results = Recorder<Bool?>()
+            let results = Recorder<Bool>()
             let (leading, leads) = AsyncStream.makeStream(of: Void.self)
-            let group = group {
-                let result = try await bed.locks.withLeadershipUnlessShuttingDown("x") { lease in
-                    leads.finish()
-                    try await gracefulShutdown()
-                    return lease.isValid && !Task.isCancelled
-                }
-                results.record(result)
+            let service = try bed.locks.leaderService("x") { lease in
+                leads.finish()
+                try await gracefulShutdown()
+                results.record(lease.isValid && !Task.isCancelled)
             }
+            let group = group(service)
             async let running: Void = group.run()
             for await _ in leading {}
             await group.triggerGracefulShutdown()

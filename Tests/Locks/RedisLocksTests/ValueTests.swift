@@ -148,17 +148,6 @@ struct UnsoundChange: Sendable, CustomTestStringConvertible {
     }
 }
 
-/// Reaches deprecated options without a warning.
-private protocol DeprecatedOptions {
-    var maximumBlocking: Duration { get set }
-}
-
-extension RedisLocks.Configuration: DeprecatedOptions {}
-
-extension DeprecatedOptions {
-    fileprivate mutating func setMaximumBlocking(_ value: Duration) { maximumBlocking = value }
-}
-
 private let unsoundChanges: [UnsoundChange] = [
     UnsoundChange("ttl") { $0.ttl = .milliseconds(99) },
     UnsoundChange("ttl") { $0.ttl = .seconds(61) },
@@ -178,8 +167,6 @@ private let unsoundChanges: [UnsoundChange] = [
     UnsoundChange("maximumHold") { $0.maximumHold = .seconds(9) },
     UnsoundChange("maximumWaiters") { $0.maximumWaiters = 0 },
     UnsoundChange("maximumNamesPerLock") { $0.maximumNamesPerLock = 129 },
-    UnsoundChange("maximumBlocking") { $0.setMaximumBlocking(.milliseconds(2)) },
-    UnsoundChange("maximumBlocking") { $0.setMaximumBlocking(.microseconds(-1)) },
     UnsoundChange("connectTimeout") { $0.connectTimeout = .zero },
     UnsoundChange("clientName") { $0.clientName = "two words" },
     UnsoundChange("maximumTTL") { $0.maximumTTL = .milliseconds(50) },

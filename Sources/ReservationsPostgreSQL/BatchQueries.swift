@@ -2,36 +2,13 @@ import Reactor
 import Reservations
 
 /// The statements that decide or read for many calls at once.
-///
-/// Their functions are missing until the schema's owner has migrated. Until then, the store falls back to batches that
-/// do not take turns, to batches of one item, or to single calls.
 final class BatchQueries: Sendable {
-    /// How long to wait before trying a missing function again.
-    private static let recheckInterval: Duration = .seconds(10)
-
     private let client: PostgreSQLClient
-    private let missingSince: OutlinedMutex<[Feature: ContinuousClock.Instant]> = OutlinedMutex([:])
     /// The transaction that had the turn when a wait for it last timed out. It is not waited for again.
     private let slowTransaction: OutlinedMutex<String> = OutlinedMutex("")
 
-    private enum Feature {
-        case batches, skipping, turns
-    }
-
     init(client: PostgreSQLClient) {
         self.client = client
-    }
-
-    var areAvailable: Bool { has(.batches) }
-    var canSkipRows: Bool { has(.skipping) }
-    var canTakeTurns: Bool { has(.turns) }
-
-    private func has(_ feature: Feature) -> Bool {
-        missingSince.withLock { $0[feature].map { .now - $0 > Self.recheckInterval } ?? true }
-    }
-
-    func didMigrate() {
-        missingSince.withLock { $0 = [:] }
     }
 
     func claim(_ claims: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?] {
@@ -63,7 +40,7 @@ final class BatchQueries: Sendable {
     }
 
     func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview] {
-        guard areAvailable, !claims.isEmpty, let batch = try? BatchArrays(claims) else {
+        guard !claims.isEmpty, let batch = try? BatchArrays(claims) else {
             return claims.map { _ in ClaimPreview() }
         }
         let rows = try await query(
@@ -115,7 +92,6 @@ final class BatchQueries: Sendable {
     }
 
     func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError) {
-        guard canSkipRows else { return }
         try await wait(
             """
             SELECT await_buckets(ARRAY(
@@ -130,7 +106,7 @@ final class BatchQueries: Sendable {
 
     private func wait(_ sql: String, _ parameters: [String?], timeout: Duration?) async throws(StoreError) {
         do throws(StoreError) {
-            _ = try await query(sql, parameters, .wait, lockTimeout: timeout, needs: .skipping)
+            _ = try await query(sql, parameters, .wait, lockTimeout: timeout)
         } catch {
             // The statement changes nothing, so its effect is known even if the response is lost.
             throw error.restated(attempts: error.attempts)
@@ -160,9 +136,8 @@ final class BatchQueries: Sendable {
     /// calls. A statement without a `mode` only reads.
     private func query(
         _ sql: String, _ parameters: [String?], _ mode: BatchMode? = nil, lockTimeout: Duration? = nil,
-        isUrgent: Bool = false, deferringColumns: Int? = nil, needs feature: Feature = .batches
+        isUrgent: Bool = false, deferringColumns: Int? = nil
     ) async throws(StoreError) -> Rows? {
-        var feature = feature
         let statement: Statement = Statement(sql, parameters, deferringColumns: deferringColumns)
         do throws(DatabaseError) {
             switch mode {
@@ -170,21 +145,16 @@ final class BatchQueries: Sendable {
             case .wait:
                 return try await RowWaiter(client: client).write(
                     statement, isUrgent: isUrgent, lockTimeout: lockTimeout)
-            case .takeTurn(let limit) where canTakeTurns:
-                feature = .turns
+            case .takeTurn(let limit):
                 return try await runInTurn(
                     statement, limit: limit, lockTimeout: lockTimeout, isUrgent: isUrgent)
-            case .skip, .takeTurn:
-                feature = .skipping
+            case .skip:
                 let statements = [Statement("SELECT skip_locked_rows()"), statement]
                 return try await client.run(statements, mayCommit: true, isUrgent: isUrgent).last
             }
         } catch {
             guard !error.effectIsUnknown else { throw StoreError(error) }
             switch error.sqlState {
-            case "42883":  // An undefined function.
-                missingSince.withLock { $0[feature] = .now }
-                return nil
             // The statement timed out on a lock that cannot be skipped, such as a table lock.
             case "55P03" where mode != nil && mode != .wait: return nil
             case "53200": return nil  // The table of locks is full.

@@ -60,14 +60,8 @@ struct InventoryQueries {
         let setTimeout: Statement = Statement(
             "SELECT set_config('statement_timeout', $1, true)", [ClientConfiguration.milliseconds(timeout)])
         let arguments: [String?] = BucketArrays(levels.map(\.bucket)).parameters + parameters + more
-        let hasSeating = try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil
         let locations = SeatQueries.writing(locationsOf: levels)
-        guard hasSeating || (locations == nil && terms.allSatisfy { $0.window == SaleWindow() }) else {
-            throw StoreError(
-                .misconfigured,
-                "The schema is too old for sale windows and seat locations: migrate once as its owner.")
-        }
-        let further = hasSeating && !dryRun ? [Self.writing(windowsOf: terms), locations].compactMap(\.self) : []
+        let further = dryRun ? [] : [Self.writing(windowsOf: terms), locations].compactMap(\.self)
         let isConditional = terms.contains { $0.condition != nil }
         return try await store.mappingErrors { () async throws(DatabaseError) -> Result<Rows, StoreError> in
             guard !further.isEmpty || isConditional else {
@@ -79,7 +73,7 @@ struct InventoryQueries {
                 (transaction) async throws(DatabaseError) -> Result<Rows, StoreError> in
                 _ = try await transaction.run([setTimeout, Statement(Self.lockStock, ["\(isConditional && !dryRun)"])])
                 if isConditional {
-                    let stored = try await Self.read(conditionsOf: terms, hasSeating: hasSeating, in: transaction)
+                    let stored = try await Self.read(conditionsOf: terms, in: transaction)
                     if let error = Self.failedCondition(of: terms, levels, in: stored) { return .failure(error) }
                 }
                 let rows: Rows = try await transaction.fetch(sql, arguments, pageSize: 1_000)
@@ -94,13 +88,13 @@ struct InventoryQueries {
         "SELECT pg_advisory_xact_lock(hashtextextended(current_schema() || ':stock', 5093)) WHERE $1::boolean"
 
     /// Reads the terms, and the seats of each condition that includes them.
-    private static func read(conditionsOf terms: [ItemTerms], hasSeating: Bool, in transaction: Transaction)
+    private static func read(conditionsOf terms: [ItemTerms], in transaction: Transaction)
         async throws(DatabaseError) -> (terms: Rows, seats: Rows?)
     {
-        let sql: String = "\(itemStates(hasWindows: hasSeating)) WHERE item = ANY ($1)"
+        let sql: String = "\(itemStates) WHERE item = ANY ($1)"
         let stored: Rows = try await transaction.fetch(query: sql, [Statement.array(terms.map(\.item))])
         let halls: [String] = terms.filter { $0.condition?.includesSeats == true }.map(\.item)
-        guard hasSeating, !halls.isEmpty else { return (stored, nil) }
+        guard !halls.isEmpty else { return (stored, nil) }
         return (stored, try await transaction.fetch(query: SeatQueries.seats, [Statement.array(halls)]))
     }
 
@@ -166,16 +160,12 @@ struct InventoryQueries {
     }
 
     func items(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
-        let hasWindows = try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil
-        let sql = "\(Self.itemStates(hasWindows: hasWindows)) WHERE item > $1 ORDER BY item LIMIT $2"
+        let sql = "\(Self.itemStates) WHERE item > $1 ORDER BY item LIMIT $2"
         return try await store.read(sql, [last ?? "", Answers.limit(limit)]).map(Self.itemState)
     }
 
-    /// The columns for windows of sale are missing until the schema's owner has migrated.
-    private static func itemStates(hasWindows: Bool) -> String {
-        "SELECT item, buyer_limit, attributes, closed, \(hasWindows ? "micros(opens_at), micros(closes_at)" : "NULL, NULL") "
-            + "FROM reservation_item"
-    }
+    private static let itemStates: String =
+        "SELECT item, buyer_limit, attributes, closed, micros(opens_at), micros(closes_at) FROM reservation_item"
 
     static func window(opens: String?, closes: String?) -> SaleWindow {
         let times: [Date?] = [opens, closes].map { $0.flatMap { Int64($0) }.map { Answers.date($0) } }

@@ -46,14 +46,9 @@ struct OrderQueries {
         return .active(holds: holds, waiting: waiting)
     }
 
-    /// Returns the statement that audits orders. It finds nothing in a schema that its owner has yet to migrate.
-    func audit(grace: Duration) async throws(StoreError) -> Statement {
-        let tables = try await store.read("SELECT to_regclass('reservation_item'), to_regclass('reservation_seat')", [])
-        guard tables[0, 0] != nil else { return Statement("SELECT 1 WHERE false") }
-        return Statement(
-            OrderFinding.query(
-                now: "clock_timestamp()", grace: "$1::bigint * interval '1 microsecond'",
-                hasSeating: tables[0, 1] != nil),
+    static func audit(grace: Duration) -> Statement {
+        Statement(
+            OrderFinding.query(now: "clock_timestamp()", grace: "$1::bigint * interval '1 microsecond'"),
             [Answers.micros(grace)], isPrepared: false)
     }
 

@@ -215,26 +215,26 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// sales continue. If that fails, it only logs a warning.
     ///
     /// The database user needs the right to create the schema or, if the schema exists, to create tables and functions
-    /// in it. Only the owner of the functions can upgrade them. Other users get a warning and continue with the older
-    /// schema.
+    /// in it. Only the owner of the functions can upgrade the schema. For any other user, the method throws until the
+    /// owner has migrated.
     ///
     /// A user who only uses the store needs `USAGE` on the schema and rights on its tables, because the functions run
     /// with the caller's rights. See `docs/operating/stores.md#rights` and `docs/operating/stores.md#upgrades`.
     ///
     /// - Throws: `StoreError.Code.busy` if other transactions are still in the way after
     ///   ``Configuration/migrationTimeout``. The message names them, and nothing has been changed.
-    ///   `StoreError.Code.misconfigured` if the login is refused, if a right is missing, if a new schema's database is
+    ///   `StoreError.Code.misconfigured` if the login is refused, if a right is missing, if the schema's owner has yet to
+    ///   migrate it, if a new schema's database is
     ///   not in UTF8, if this library cannot use the version of the server or of the schema, if a sequence is behind its table, or if row-level
     ///   security hides a table. `StoreError.Code.unavailable` if the server is unreachable.
     public func migrate() async throws(StoreError) { try await migrate(isExplicit: false) }
 
-    /// An explicit migration adopts a schema without rows, and fails if this user cannot upgrade. It is for the example service.
+    /// An explicit migration also adopts a schema without rows. It is for the example service.
     @_spi(ReservationService)
     public func migrate(isExplicit: Bool) async throws(StoreError) {
         try await mappingErrors { () async throws(DatabaseError) in
             try await Migration.run(by: client, configuration, isExplicit: isExplicit)
         }
-        batches.didMigrate()
         await SearchIndexes(client: client, configuration: configuration).buildMissing()
     }
 
@@ -252,7 +252,6 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
                 try await InstalledSchema(transaction: transaction, configuration: configuration).verify()
             }
         }
-        batches.didMigrate()
         if try await SearchIndexes.exist(in: self) { return }
         SearchIndexes(client: client, configuration: configuration)
             .warnOfMissing(

@@ -5,18 +5,13 @@ struct SeatQueries {
     let store: PostgreSQLReservationStore
 
     func seats(ofItems items: [String], after last: Bucket?, limit: Int) async throws(StoreError) -> [ItemSeat] {
-        // Until its owner has migrated the schema, seats have only labels.
-        let hasLocations: Bool = try await store.read("SELECT to_regclass('reservation_seat')", [])[0, 0] != nil
         let sql: String = """
-            \(hasLocations ? Self.seats : Self.labels) AND b.item >= $2 AND (b.item, b.label) > ($2, $3)
+            \(Self.seats) AND b.item >= $2 AND (b.item, b.label) > ($2, $3)
             ORDER BY b.item, b.label LIMIT $4
             """
         let parameters: [String?] = [Statement.array(items), last?.item ?? "", last?.label ?? "", Answers.limit(limit)]
         return try await Self.seats(in: store.readInIndexOrder(sql, parameters))
     }
-
-    private static let labels: String =
-        "SELECT b.label, NULL, b.item FROM bucket b WHERE b.item = ANY ($1) AND b.kind = 'seat'"
 
     static let seats: String = """
         SELECT b.label, s.section, s.row_name, s.number, s.place, s.row_order, s.rank, b.item FROM bucket b

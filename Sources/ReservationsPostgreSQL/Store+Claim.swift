@@ -24,9 +24,8 @@ extension PostgreSQLReservationStore {
 }
 
 extension PostgreSQLReservationStore: BatchingStore {
-    package var maximumBatchSize: Int { batches.areAvailable ? 256 : 1 }
-    package var concurrentBatches: Int { batches.canSkipRows ? client.configuration.limits.rowWaits : 0 }
-    package var canTakeTurns: Bool { batches.canTakeTurns }
+    package var maximumBatchSize: Int { 256 }
+    package var concurrentBatches: Int { client.configuration.limits.rowWaits }
 
     package func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview] {
         try await batches.preview(claims)

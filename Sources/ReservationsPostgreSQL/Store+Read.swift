@@ -153,7 +153,7 @@ extension PostgreSQLReservationStore {
     public func audit(grace: Duration) async throws(StoreError) -> AuditReport {
         let timeout = configuration.auditTimeout
         let client = client
-        let orders = try await OrderQueries(store: self).audit(grace: grace)
+        let orders = OrderQueries.audit(grace: grace)
         let statements = [
             // All checks must see the same snapshot.
             Statement("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"),

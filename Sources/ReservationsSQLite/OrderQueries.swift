@@ -39,10 +39,7 @@ package struct OrderQueries {
     }
 
     func findings(grace: Duration) throws -> [OrderFinding] {
-        // An old backup can be audited as it is.
-        guard try tables.db.tableExists("reservation_item") else { return [] }
-        let query = OrderFinding.query(
-            now: "?1", grace: "?2", hasSeating: try tables.db.tableExists("reservation_seat"))
+        let query = OrderFinding.query(now: "?1", grace: "?2")
         return try tables.all(query, [tables.milliseconds, grace.milliseconds]) {
             OrderFinding(try $0.decode(OrderFinding.Rule.self, 0), ReservationID(try $0.decode(UUID.self, atIndex: 1)))
         }

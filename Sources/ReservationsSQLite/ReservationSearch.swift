@@ -16,18 +16,12 @@ package struct ReservationSearch {
     let last: ReservationID?
     let limit: Int
 
-    private static let hasIndexes = "SELECT count(*) FROM sqlite_master WHERE name = 'reservation_by_state'"
-
     func run() throws -> [Reservation] {
         try newestIDs().map { try tables.existing(ReservationID($0)).seen(at: tables.now) }
     }
 
     private func newestIDs() throws -> [UUID] {
         guard limit > 0 else { return [] }
-        // A program that only reads may not have migrated the file.
-        if query.holder == nil, query.reference == nil, try tables.number(Self.hasIndexes, []) == 0 {
-            return try ids(Self.select(nil, "true", query))
-        }
         guard let item = query.item, query.holder == nil, query.reference == nil else {
             return try newest(Self.statements(for: query).flatMap { try ids($0) })
         }

@@ -77,8 +77,8 @@ extension StoreError {
 }
 
 extension DatabaseError {
-    /// Whether a column is missing. SQLite words this error differently for `INSERT`.
+    /// Whether a column or an index is missing. SQLite words the first differently for `INSERT`.
     fileprivate var isOfAnotherVersion: Bool {
-        message?.hasPrefix("no such column") == true || message?.contains("has no column named") == true
+        ["no such column", "has no column named", "no such index"].contains { message?.contains($0) == true }
     }
 }

@@ -147,12 +147,10 @@ final class Tables: StoreTransaction {
         }.sorted { $0.bucket < $1.bucket }
     }
 
-    /// Late confirmations also work in a file that has not been migrated yet.
     func isRefused(_ payment: String, for purchase: String) throws -> Bool {
-        try number("SELECT count(*) FROM pragma_table_info('reservation_refused_payment')", []) > 0
-            && number(
-                "SELECT count(*) FROM reservation_refused_payment WHERE purchase = ? AND payment = ?",
-                [purchase, payment]) > 0
+        try number(
+            "SELECT count(*) FROM reservation_refused_payment WHERE purchase = ? AND payment = ?",
+            [purchase, payment]) > 0
     }
 
     func refuse(_ payment: String, for purchase: String) throws {

@@ -105,7 +105,7 @@ struct OwnDatabaseTests {
             """)
         let statuses = output.matches(of: #/\[\w+ (\d+)\]/#).map(\.1).joined(separator: " ")
         #expect(statuses == "78 0 78 0 0 78 78 0 78 78", "\(output)")
-        #expect(output.contains("was not upgraded") && output.contains("Row-level security"))
+        #expect(output.contains("owner must migrate") && output.contains("Row-level security"))
     }
 
     /// The part `programs` of `scripts/test --full` installs Alembic.

@@ -25,15 +25,11 @@ package struct ClaimPreview: Sendable {
 ///
 /// Only the library's own stores conform. A wrapper must see every call, so it gets them one by one.
 package protocol BatchingStore: ReservationStore {
-    /// The maximum number of calls in a batch. A store that returns 1 gets no batches.
+    /// The maximum number of calls in a batch.
     var maximumBatchSize: Int { get }
 
-    /// How many batches of mixed items the store runs at once. A store that cannot skip locked rows returns 0, and gets
-    /// a separate batch for each item.
+    /// How many batches of mixed items the store runs at once.
     var concurrentBatches: Int { get }
-
-    /// Whether the store supports ``BatchMode/takeTurn(wait:)``. If not, it treats that mode as ``BatchMode/skip``.
-    var canTakeTurns: Bool { get }
 
     /// Reads the stock and the keys of all claims, without a lock.
     func preview(_ claims: [Claim]) async throws(StoreError) -> [ClaimPreview]
@@ -71,8 +67,6 @@ extension ReservationStore {
 
 /// The defaults suit a store without row-level locks.
 extension BatchingStore {
-    package var canTakeTurns: Bool { true }
-
     package func attempt(onlyMember claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer? {
         try await attempt(claim, by: rule)
     }

@@ -10,7 +10,6 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
 
     typealias Reply = GroupedAttempt<Answer>
 
-    private let store: any BatchingStore
     private let bucketsOf: @Sendable (Request) -> [Bucket]
     private let mayTakeTurns: @Sendable (Kind) -> Bool
     private let batcher: Batcher<QueueKey, Request, Reply>
@@ -21,11 +20,9 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     init(
         store: any BatchingStore, stallTime: Duration, buckets: @escaping @Sendable (Request) -> [Bucket],
         maximumBuckets: @escaping @Sendable (Kind) -> Int? = { _ in nil },
-        mayTakeTurns: (@Sendable (Kind) -> Bool)? = nil, work: @escaping Work
+        mayTakeTurns: @escaping @Sendable (Kind) -> Bool = { _ in true }, work: @escaping Work
     ) {
-        self.store = store
         bucketsOf = buckets
-        let mayTakeTurns = mayTakeTurns ?? { _ in store.canTakeTurns }
         self.mayTakeTurns = mayTakeTurns
         batcher = Batcher(clock: .of(store)) { queue in
             // An item's queue runs several batches at once, so that other carts can overtake those with a blocked
@@ -68,7 +65,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         var queue = QueueKey(kind: kind, buckets: buckets)
         // While a cart has batches that wait, any other batch would find its rows locked.
         if grouping != .sameCart, !batcher.isActive(queue) {
-            let isAnyItem = mixesItems && grouping != .sameItems && store.concurrentBatches > 0
+            let isAnyItem = mixesItems && grouping != .sameItems
             queue = QueueKey(kind: kind, buckets: isAnyItem ? [] : Self.items(of: buckets))
         }
         guard var reply = await batcher.submit(request, key: queue, buckets: buckets) else {

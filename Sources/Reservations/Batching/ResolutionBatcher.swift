@@ -39,8 +39,7 @@ final class ResolutionBatcher: Sendable {
         defer { underWay.subtract(1, ordering: .relaxed) }
         // A direct call would lock rows during the turns of others.
         let isDirect = others < Self.maximumDirect && !commit.takesTurns
-        guard !isDirect, grouping != .alone, resolution.kind != .return, store.maximumBatchSize > 1
-        else { return await resolveAlone(resolution) }
+        guard !isDirect, grouping != .alone, resolution.kind != .return else { return await resolveAlone(resolution) }
         switch await lookups.submit(resolution.id, key: resolution.kind) ?? .failure(.cancelledBeforeSending) {
         case .failure(let error):
             return GroupedAttempt(answer: .failure(error))

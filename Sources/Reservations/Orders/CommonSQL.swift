@@ -14,9 +14,7 @@ extension Reservation.State {
 extension OrderFinding {
     /// Returns a query for each violated rule and its reservation. Terms apply only from `grace` after they were set,
     /// because requests that were in progress had not seen them.
-    ///
-    /// `hasSeating` says whether the schema has exchanges, windows and locations. An old backup is audited as it is.
-    package static func query(now: String, grace: String, hasSeating: Bool) -> String {
+    package static func query(now: String, grace: String) -> String {
         """
         WITH limited AS (
             SELECT l.reservation_id AS id, i.item, i.buyer_limit, i.limited_at, sum(l.quantity) AS units
@@ -43,15 +41,8 @@ extension OrderFinding {
         UNION
         SELECT 'partialReturn', n.id
         FROM reservation n JOIN reservation o ON o.id = n.replaces JOIN reservation_line l ON l.reservation_id = n.id
-        WHERE o.state = 'returned' \(hasSeating ? "AND NOT n.is_exchange" : "") AND NOT EXISTS (
+        WHERE o.state = 'returned' AND NOT n.is_exchange AND NOT EXISTS (
             SELECT 1 FROM reservation_line x WHERE x.reservation_id = o.id AND x.bucket_id = l.bucket_id AND x.quantity >= l.quantity)
-        \(hasSeating ? seatingQuery(grace: grace) : "")
-        LIMIT \(AuditReport.maximumFindings)
-        """
-    }
-
-    private static func seatingQuery(grace: String) -> String {
-        """
         UNION
         SELECT 'exchange', n.id FROM reservation n WHERE n.is_exchange AND NOT EXISTS (
             SELECT 1 FROM reservation o
@@ -68,6 +59,7 @@ extension OrderFinding {
             SELECT item, label, count(*) OVER (PARTITION BY item, section, row_name, place) AS seats FROM reservation_seat
         ) s JOIN bucket b ON b.item = s.item AND b.label = s.label JOIN reservation_line l ON l.bucket_id = b.id
         WHERE s.seats > 1 AND l.state <> 'ended'
+        LIMIT \(AuditReport.maximumFindings)
         """
     }
 }

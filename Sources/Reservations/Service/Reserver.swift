@@ -25,7 +25,7 @@ final class Reserver: Sendable {
             let claims = GroupCommit<StrategyKey, Claim, StrategyResult>(
                 store: store, stallTime: stallTime, buckets: { $0.cart.buckets },
                 maximumBuckets: { $0.strategy.maximumBatchBuckets },
-                mayTakeTurns: { $0.strategy.mayTakeTurns(in: store) },
+                mayTakeTurns: { $0.strategy.mayTakeTurns },
                 work: { key, members, mode in
                     let batch = ClaimBatch(
                         members: members, store: store, clock: caller.clock, mode: mode, stallTime: stallTime)
@@ -172,7 +172,7 @@ final class Reserver: Sendable {
         guard let builtIn = strategy.builtIn else {
             return GroupedAttempt(answer: await strategy.implementation.claim(claim, in: caller.store))
         }
-        guard let commit, commit.store.maximumBatchSize > 1 else {
+        guard let commit else {
             return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store, on: caller.clock))
         }
         if grouping == .alone {

@@ -13,9 +13,8 @@ protocol BuiltInStrategy: ReservationStrategy, AnyObject {
     var maximumBatchBuckets: Int? { get }
     /// How long a claim waits for a locked row, or `nil` for the store's limit.
     var lockTimeout: Duration? { get }
-
     /// Whether this strategy's batches benefit from taking turns with other batches that want the same buckets.
-    func mayTakeTurns(in store: any BatchingStore) -> Bool
+    var mayTakeTurns: Bool { get }
 
     /// Tries the batch once, and returns a result for each claim.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult]
@@ -27,8 +26,7 @@ extension BuiltInStrategy {
     var limiter: ConcurrencyLimiter? { nil }
     var maximumBatchBuckets: Int? { nil }
     var lockTimeout: Duration? { nil }
-
-    func mayTakeTurns(in store: any BatchingStore) -> Bool { store.canTakeTurns }
+    var mayTakeTurns: Bool { true }
 
     /// The entry point for custom strategies that wrap this one. The service uses its own retry loop instead, which
     /// also resolves unknown outcomes and ends expired holds.

@@ -28,9 +28,6 @@ final class LockedStrategy: BuiltInStrategy {
     var mixesItems: Bool { !locks.isCluster }
     var maximumBatchBuckets: Int? { mixesItems ? BatchLocks.maximumNames : maximumBuckets }
 
-    /// This strategy takes turns through a lock in Redis, so it needs no support from the store.
-    func mayTakeTurns(in store: any BatchingStore) -> Bool { true }
-
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
         let blocked: Set<Bucket> = await blockedBuckets(of: batch)
         var pending: [Int] = batch.members.indices.filter {

@@ -32,7 +32,7 @@ final class OptimisticStrategy: BuiltInStrategy {
     }
 
     /// The versions that a batch has read would be outdated by the time of its turn.
-    func mayTakeTurns(in store: any BatchingStore) -> Bool { false }
+    var mayTakeTurns: Bool { false }
 
     /// Retries conflicts without giving up the batch's place. A claim that queued again would run after another new hold, whose
     /// confirmation would cause the next conflict.

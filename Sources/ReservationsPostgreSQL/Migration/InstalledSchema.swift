@@ -32,7 +32,7 @@ struct InstalledSchema {
         return version
     }
 
-    /// Returns the revision of the functions, or `nil` for the first release, which did not record one.
+    /// Returns the revision of the functions, or `nil` if the schema records none, as version 6 does.
     func revision() async throws(DatabaseError) -> Int? {
         guard try await ofFunction("function_revision", "true") != nil else { return nil }
         return try await value("SELECT function_revision()").flatMap { Int($0) }

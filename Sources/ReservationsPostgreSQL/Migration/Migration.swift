@@ -133,28 +133,11 @@ struct Migration {
             metadata: ["encoding": "\(encoding)"])
     }
 
-    /// Whether the functions are older than ours, and this user may replace them.
+    /// Whether the functions are older than ours. Throws if this user may not replace them.
     private func replacesFunctions() async throws(DatabaseError) -> Bool {
-        let revision = try await installed.revision()
-        guard revision ?? 0 < SchemaSource.revision else { return false }
+        guard try await installed.revision() ?? 0 < SchemaSource.revision else { return false }
         let isOwner = "pg_has_role(p.proowner, 'USAGE') AND has_schema_privilege(n.oid, 'CREATE')"
         if try await installed.ofFunction("resolve", isOwner) != "f" { return true }
-        guard !isExplicit else {
-            throw DatabaseError(
-                .refused,
-                "The schema was not upgraded, because this user may not replace its functions: migrate as their owner.")
-        }
-        // Programs migrate at every start, even as users who may only sell. They may continue with the functions of an
-        // older release, but not with pre-release ones.
-        let refusesSecondPayment = "p.prosrc LIKE '%p_key IS NOT NULL AND outcome = ''repeated''%'"
-        if revision == nil, try await installed.ofFunction("resolve", refusesSecondPayment) != "t" {
-            throw DatabaseError(
-                .refused,
-                "The schema's functions accept a second payment, and this user may not replace them: migrate once as their owner."
-            )
-        }
-        logger.warning("The schema's functions are older than this program's: migrate once as their owner")
-        return false
+        throw DatabaseError(.refused, SchemaProblem.notOwner(schema: ClientConfiguration.quoted(schema)))
     }
-
 }

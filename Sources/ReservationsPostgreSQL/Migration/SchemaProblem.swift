@@ -22,6 +22,11 @@ enum SchemaProblem {
             + "version of the program."
     }
 
+    static func notOwner(schema: String) -> String {
+        "The schema \(schema) is older than this program, and this user may not replace its functions. Their owner must "
+            + "migrate it once, with `migrate()` or `reservation-service migrate`."
+    }
+
     static func rowSecurity(on tables: String) -> String {
         "Row-level security hides rows of \(tables) from this role: disable it there, or give this role a policy "
             + "FOR ALL USING (true) on each table, or the attribute BYPASSRLS."

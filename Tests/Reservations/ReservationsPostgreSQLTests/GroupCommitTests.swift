@@ -46,28 +46,6 @@ struct GroupCommitTests {
         }
     }
 
-    @Test("without the functions of batches, each call goes by itself until the schema is migrated")
-    func missingFunctions() async throws {
-        try await withCrowd { crowd, store in
-            // `claim` must go on working, as that of an earlier release does.
-            let single = try #require(try await store.client.query("SELECT pg_get_functiondef('claim'::regproc)")[0, 0])
-            for sql in [
-                "ALTER FUNCTION claim_batch RENAME TO earlier", single.replacing("claim_batch(", with: "earlier("),
-                "DROP FUNCTION function_revision",
-            ] {
-                _ = try await store.client.query(sql)
-            }
-            _ = try await crowd.block(a)
-            let buyers = ["ann", "bob"].map { crowd.buy([Line(a)], as: $0) }
-            try await crowd.release(whenWaiting: 2)
-            #expect(await crowd.answers(buyers) == ["held", "held"])
-            #expect(crowd.probe.writes == [1, 2, 1, 1])
-            try await store.migrate()
-            #expect(
-                try await store.attempt(batch: [claim(), claim()], by: .atomic, mode: .wait).allSatisfy { $0 != nil })
-        }
-    }
-
     @Test("after a vacuum with nothing held, no question about a holder reads the holds of others")
     func afterVacuum() async throws {
         try await withStore({ $0.maximumConnections = 1 }) { store in

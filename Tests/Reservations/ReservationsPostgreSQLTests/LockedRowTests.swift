@@ -148,18 +148,6 @@ struct LockedRowTests {
         }
     }
 
-    @Test("Until the schema is migrated, each batch covers only one item")
-    func notMigrated() async throws {
-        try await withPatientShop { shop, store, _ in
-            _ = try await store.client.query("DROP FUNCTION skip_locked_rows, function_revision")
-            let cart = [Line(try await shop.stock("a", 9)), Line(try await shop.stock("b", 9))]
-            #expect(try await shop.service.reserve(cart, for: "ann", key: "click").state == .held)
-            #expect(store.concurrentBatches == 0 && store.maximumBatchSize > 1)
-            try await store.migrate()
-            #expect(store.concurrentBatches == 6)
-        }
-    }
-
     @Test(
         "The choice of best seats notices seats that a slow transaction has put on sale or withdrawn",
         arguments: [true, false])

@@ -78,17 +78,4 @@ struct TurnTests {
             #expect(try await next.value != [nil])
         }
     }
-
-    @Test("Until the schema is migrated, batches take no turns")
-    func notMigrated() async throws {
-        try await withStore { store in
-            try await stock(store, 9)
-            _ = try await store.client.query("DROP FUNCTION request_turn, function_revision")
-            #expect(try await store.attempt(batch: [claim()], by: .atomic, mode: Self.patient) == [nil])
-            #expect(try await store.attempt(batch: [claim()], by: .atomic, mode: Self.patient) != [nil])
-            #expect(!store.canTakeTurns && store.concurrentBatches > 0)
-            try await store.migrate()
-            #expect(store.canTakeTurns)
-        }
-    }
 }

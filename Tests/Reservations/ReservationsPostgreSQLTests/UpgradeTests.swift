@@ -2,7 +2,7 @@ import InMemoryLogging
 import Logging
 import PostgreSQLSupport
 import Reservations
-@_spi(ReservationService) import ReservationsPostgreSQL
+import ReservationsPostgreSQL
 import TestSupport
 import Testing
 
@@ -69,11 +69,14 @@ struct UpgradeTests {
     }
 
     @Test(
-        "A user who may not replace old functions gets a warning for released ones, and an error for pre-release ones",
-        arguments: [false, true])
-    func notOwner(isDraft: Bool) async throws {
+        "A user who may not replace old functions is refused until their owner has migrated",
+        arguments: [nil, SchemaSource.revision - 1])
+    func notOwner(revision: Int?) async throws {
         try await withStore { store in
-            try await age(store, isDraft: isDraft)
+            try await age(store, isDraft: false)
+            if let revision {
+                _ = try await store.client.query("CREATE FUNCTION function_revision() RETURNS int RETURN \(revision)")
+            }
             let schema = try #require(try await store.client.query("SELECT current_schema()")[0, 0])
             let role = "clerk_\(schema)"
             for sql in [
@@ -82,20 +85,15 @@ struct UpgradeTests {
             ] {
                 _ = try await store.client.query(sql)
             }
-            let told = try await migrate(schema, at: PostgreSQLTestCluster.shared.value.url(user: role))
-            #expect((isDraft ? told.error : told.warning)?.contains("as their owner") == true)
-            #expect(isDraft || told.error == nil)
-            let asked = try await migrate(
-                schema, at: PostgreSQLTestCluster.shared.value.url(user: role), isExplicit: true)
-            #expect(asked.error?.contains("was not upgraded") == true)
+            let url = try await PostgreSQLTestCluster.shared.value.url(user: role)
+            #expect(try await migrate(schema, at: url).error?.contains("owner must migrate") == true)
             try await store.migrate()
-            #expect(
-                try await migrate(schema, at: PostgreSQLTestCluster.shared.value.url(user: role), isExplicit: true)
-                    .error == nil)
+            let told = try await migrate(schema, at: url)
+            #expect(told.error == nil && told.warning == nil)
         }
     }
 
-    private func migrate(_ schema: String, at url: String, isExplicit: Bool = false) async throws -> (
+    private func migrate(_ schema: String, at url: String) async throws -> (
         error: String?, warning: String?
     ) {
         let log = InMemoryLogHandler()
@@ -103,7 +101,7 @@ struct UpgradeTests {
         (configuration.schema, configuration.logger) = (schema, Logger(label: "test") { _ in log })
         let store = try PostgreSQLReservationStore(url: url, configuration: configuration)
         var refusal: String?
-        do throws(StoreError) { try await store.migrate(isExplicit: isExplicit) } catch { refusal = error.message }
+        do throws(StoreError) { try await store.migrate() } catch { refusal = error.message }
         await store.close()
         return (refusal, log.entries.first?.message.description)
     }

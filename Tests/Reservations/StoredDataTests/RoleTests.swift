@@ -6,7 +6,7 @@ import Testing
 @Suite("A role with the privileges that the first release required", .timeLimit(.minutes(5)))
 struct RoleTests {
     @Test(
-        "The role can sell before the owner migrates, and use the new features afterwards without reconnecting",
+        "The role is refused until the owner migrates, and then has all features without reconnecting",
         arguments: [true, false])
     func upgrade(mayPublicExecute: Bool) async throws {
         try await withTemporaryDirectory { folder in
@@ -29,13 +29,12 @@ struct RoleTests {
             }
             let url = try await PostgreSQLTestCluster.shared.value.url(user: role, database: database.name)
             let store = try PostgreSQLReservationStore(url: url)
+            let refusal = await #expect(throws: StoreError.self) { try await store.migrate() }
+            #expect(refusal?.code == .misconfigured && refusal?.message.contains("owner must migrate") == true)
             await #expect(throws: Never.self) {
-                try await store.migrate()
-                let service = try ReservationService(store: store)
-                let sale = try await expectSelling(service)
                 try await database.migrate()
                 try await store.migrate()
-                try await expectEverything(service, sale)
+                try await expectEverything(ReservationService(store: store))
             }
             await store.close()
             let mayDelete = "SELECT has_table_privilege('\(role)', 'reservation_item', 'DELETE')"
@@ -45,26 +44,38 @@ struct RoleTests {
         }
     }
 
-    private let shirt = [Line(Writer.shirt)]
-
-    private func expectSelling(_ service: ReservationService) async throws -> Reservation {
-        let hold = try await service.reserve(shirt + shirt, for: "ann", key: "1")
-        let cancelled = try await service.cancel(service.reserve(shirt, for: "bob", key: "k").id, for: "bob")
-        let calls: [() async throws -> Any] = [
-            { try await service.orders.change(hold.id, to: shirt, for: "ann", key: "k") },
-            { try await service.orders.find() }, { try await service.feed.page() },
-            { try await service.inventory.items() },
-            { try await service.applyPayment("p", to: cancelled.id, for: "bob") },
-        ]
-        for call in calls {
-            let error = await #expect(throws: ReservationError.self) { _ = try await call() }
-            #expect(error?.code == .misconfigured && error?.message.contains("owner") == true, "\(error as Any)")
+    @Test("A role that is not the owner starts and sells on the schema of 0.10.0, which nobody has migrated since")
+    func latestRelease() async throws {
+        try await withTemporaryDirectory { folder in
+            let database = try await PostgreSQLDatabase(folder: folder)
+            try await database.restore(from: "\(Fixture.home)/postgresql-10")
+            #expect(try await database.select("SELECT function_revision()") == ["12"])
+            let role = "clerk_\(database.name)"
+            for sql in [
+                "CREATE ROLE \(role) LOGIN", "GRANT SELECT ON public.clock TO \(role)",
+                "GRANT USAGE ON SCHEMA reservations TO \(role)",
+                "GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA reservations TO \(role)",
+                "GRANT DELETE ON request TO \(role)",
+            ] {
+                _ = try await database.select(sql)
+            }
+            let url = try await PostgreSQLTestCluster.shared.value.url(user: role, database: database.name)
+            let store = try PostgreSQLReservationStore(url: url)
+            await #expect(throws: Never.self) {
+                try await store.migrate()
+                let service = try ReservationService(store: store)
+                let hold = try await service.reserve(shirt, for: "ann", key: "1")
+                #expect(try await service.confirm(hold.id, for: "ann").state == .confirmed)
+            }
+            await store.close()
         }
-        #expect(try await service.audit().isClean)
-        return try await service.confirm(hold.id, for: "ann", key: "paid")
     }
 
-    private func expectEverything(_ service: ReservationService, _ sale: Reservation) async throws {
+    private let shirt = [Line(Writer.shirt)]
+
+    private func expectEverything(_ service: ReservationService) async throws {
+        let sale = try await service.confirm(
+            service.reserve(shirt + shirt, for: "ann", key: "1").id, for: "ann", key: "paid")
         let late = try #require(try await service.orders.find(ReservationQuery(holder: "swept")).reservations.first)
         #expect(try await service.applyPayment("p", to: late.id, for: "swept") == .refused(.expired))
         let item = Writer.shirt.item

@@ -5,8 +5,7 @@ import ServiceLifecycle
 
 /// Keeps the offer in sync with the store, whichever process imports or closes an item.
 struct CatalogueWatch: Service {
-    /// The catalogue is read at least this often, because an import that ran during a schema upgrade leaves the version
-    /// unchanged.
+    /// The catalogue is read at least this often, because SQL that is run by hand may leave the version unchanged.
     private static let maximumAge: Duration = .seconds(300)
 
     private let offer: Offer
@@ -18,30 +17,22 @@ struct CatalogueWatch: Service {
         reading = SharedReading(
             keeps: { $0 > StockReader.fewBuckets },
             read: {
-                do {
-                    // Read from the store directly, because the service would log and count a failure every second.
-                    let start = ContinuousClock.now
-                    // Read the version before the terms, so that a change in between is not missed.
-                    let version = try await Self.termsVersion(of: offer.store)
-                    if version == nil || version != offer.termsVersion || start - offer.readAt > Self.maximumAge {
-                        let stored = try await offer.store.itemStates(after: nil, limit: Int(Int32.max))
-                        try offer.adopt(stored, version: version, readAt: start)
-                    }
-                } catch let error as StoreError where error.code == .misconfigured && !error.isLoginOutage {
-                    // A schema that its owner has not migrated yet has no imports.
+                // Read from the store directly, because the service would log and count a failure every second.
+                let start = ContinuousClock.now
+                // Read the version before the terms, so that a change in between is not missed.
+                let version = try await Self.termsVersion(of: offer.store)
+                if version == nil || version != offer.termsVersion || start - offer.readAt > Self.maximumAge {
+                    let stored = try await offer.store.itemStates(after: nil, limit: Int(Int32.max))
+                    try offer.adopt(stored, version: version, readAt: start)
                 }
                 return offer.catalogue.items.count
             })
     }
 
-    /// Returns `nil` if the store has no version, as before its schema has been migrated.
+    /// Returns `nil` for a store in memory, which has no version.
     private static func termsVersion(of store: any ShopStore) async throws(StoreError) -> String? {
-        do throws(StoreError) {
-            if let store = store as? SQLiteReservationStore { return try await store.termsVersion() }
-            return try await (store as? PostgreSQLReservationStore)?.termsVersion()
-        } catch  where error.code == .misconfigured && !error.isLoginOutage {
-            return nil
-        }
+        if let store = store as? SQLiteReservationStore { return try await store.termsVersion() }
+        return try await (store as? PostgreSQLReservationStore)?.termsVersion()
     }
 
     func refresh() async throws { _ = try await reading.fresh() }

@@ -68,8 +68,7 @@ package enum StoreChoice {
         }
     }
 
-    /// Implements the command `migrate`. Unlike a starting service, it adopts a schema without rows, and fails if the
-    /// database user cannot upgrade the schema.
+    /// Implements the command `migrate`. Unlike a starting service, it adopts a schema without rows.
     package static func migrate(_ argument: String, schema: String?) async throws {
         let opened = argument.hasPrefix("sqlite:") ? nil : try await open(argument, schema: schema)
         guard let store = opened as? PostgreSQLReservationStore else {

@@ -4,9 +4,6 @@ import Reservations
 struct ClaimQuery {
     private static let maximumAttempts: Int = 5
 
-    /// Raised by the functions of earlier releases when a bucket has changed between its check and its update.
-    private static let bucketsHaveChanged: String = "RS001"
-
     private static let text: String = """
         SELECT outcome, answer, created
         FROM claim($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)
@@ -17,20 +14,14 @@ struct ClaimQuery {
 
     func run(on client: PostgreSQLClient) async throws(StoreError) -> ClaimAnswer {
         try claim.cart.checkDistinct()
-        var locksFirst: Bool = rule.lockTimeout != nil
+        let statement = Statement(Self.text, parameters)
         for attempt in 1...Self.maximumAttempts {
-            let statement = Statement(Self.text, parameters(locksFirst: locksFirst))
             let rows: Rows
             do throws(DatabaseError) {
                 rows = try await RowWaiter(client: client).write(statement, lockTimeout: rule.lockTimeout)
             } catch {
-                guard error.sqlState == Self.bucketsHaveChanged else {
-                    let failure = StoreError(error)
-                    throw failure.after(attempts: attempt - 1 + failure.attempts)
-                }
-                // The next attempt locks the rows first, so it cannot fail for this reason.
-                locksFirst = true
-                continue
+                let failure = StoreError(error)
+                throw failure.after(attempts: attempt - 1 + failure.attempts)
             }
             guard rows.count == 1, let word = rows[0, 0] else { throw .unexpectedResult }
             if word == "again" { continue }
@@ -42,7 +33,7 @@ struct ClaimQuery {
             attempts: Self.maximumAttempts)
     }
 
-    private func parameters(locksFirst: Bool) -> [String?] {
+    private var parameters: [String?] {
         let cart: Cart = claim.cart
         let options = RuleParameters(rule, buckets: cart.buckets)
         var parameters: [String?] = ["\(claim.id)", claim.holder]
@@ -50,7 +41,7 @@ struct ClaimQuery {
         parameters.append(Statement.array(cart.lines.map(\.quantity)))
         parameters += [Answers.micros(claim.ttl), Answers.micros(claim.totalHold)]
         parameters.append(claim.maximumLiveHolds.map { "\($0)" })
-        parameters += [locksFirst ? "t" : "f", nil, options.token, options.versions]
+        parameters += [nil, nil, options.token, options.versions]
         return parameters + RequestParameters(claim.request).parameters
     }
 }

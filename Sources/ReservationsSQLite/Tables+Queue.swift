@@ -32,7 +32,7 @@ extension Tables {
         case .withdrawn: return .withdrawn
         case .skipped: return .skipped
         case .failed: return .failed
-        // Older programs write some refusals as `done`.
+        // Some stored refusals have the state `done`.
         case .done, .refused:
             if let id: UUID = try row.decode(atIndex: 3) { return .reservation(ReservationID(id)) }
             guard let id: Int64 = try row.decode(atIndex: 4) else {

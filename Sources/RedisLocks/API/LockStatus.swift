@@ -148,8 +148,7 @@ public struct LockStatus: Sendable, Hashable {
     public let lastRun: Run?
     /// The last run under this name that actually started, even if it then failed.
     ///
-    /// It may be `nil` or out of date if some processes use an older version of this library that does not record when
-    /// a run starts.
+    /// It is `nil` if the stored record of the last run has no attempt.
     public internal(set) var lastAttempt: RunAttempt?
     /// Whether so many nodes refused to show the lock that no majority could be read.
     ///

@@ -66,7 +66,7 @@ struct JobRecords {
         return lastRun.occurrence >= occurrence
     }
 
-    /// Whether the account knows of the last run. It does not if `runOnce` or an older version has run the job.
+    /// Whether the account knows of the last run. It does not if `runOnce` has run the job.
     var isAccountCurrent: Bool {
         guard let account else { return false }
         return account.occurrence == latest && account.occurrence >= lastRun?.occurrence ?? 0

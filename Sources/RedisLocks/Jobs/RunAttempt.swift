@@ -49,7 +49,7 @@ extension RunAttempt {
             holderName: words[4].isEmpty ? nil : words[4])
     }
 
-    /// Returns the latest attempt that any node has. Older versions record no attempts, so one from before `run` is
+    /// Returns the latest attempt that any node has. A stored run may have no attempt, so one from before `run` is
     /// outdated.
     static func latest(of attempts: [RunAttempt], since run: LockStatus.Run?) -> RunAttempt? {
         attempts.filter { $0.occurrence >= run?.occurrence ?? 0 }.max {

@@ -1,9 +1,8 @@
 /// Names that were refused lately because another process had them. The next request for one of them will probably have
 /// to wait, and should let those processes go first that have waited for longer.
 ///
-/// Claims order the processes that use them, and the grant counts are for those that do not. Earlier releases of this
-/// client delay their attempts out of courtesy, and would get only a quarter of their share beside a client that did
-/// not.
+/// Claims order the processes that use them, and the grant counts are for those that do not. Without the courtesy delay,
+/// some of those processes get a far smaller share of a lock that is held only briefly.
 ///
 /// The history is bounded. When it has too many names, the older half is forgotten.
 struct ContentionHistory {

@@ -104,8 +104,7 @@ public struct EventPage: Sendable, Hashable {
         sequence: Int64, kind: LedgerEntry.Kind, reservation: Reservation, actor: String, at: Date
     )
 
-    /// Creates a page from ledger entries. Because the feed is a view of the ledger, it needs no extra write, and
-    /// includes the changes that older versions of the library made.
+    /// Creates a page from ledger entries. Because the feed is a view of the ledger, it needs no extra write.
     ///
     /// - Parameter end: the entry up to which the ledger was read if there were fewer steps than `limit`.
     package init(_ steps: [Step], after cursor: Int64, limit: Int, end: Bookmark) {

@@ -143,7 +143,7 @@ public struct Shortage: Sendable, Hashable {
     /// The time at which the item's sale opens if it has not opened yet, and otherwise `nil`.
     ///
     /// It is set together with ``ItemRestriction/closed``. A sale that has not opened has no restriction of its own,
-    /// because processes with an older version of the library could not decode one.
+    /// because the stored form of a refusal has none.
     public var opensAt: Date?
 
     /// Creates a shortage that is caused by low stock.

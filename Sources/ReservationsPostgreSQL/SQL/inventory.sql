@@ -67,9 +67,9 @@ BEGIN
         RETURN json_build_array(json_build_object(
             'bucket', json_build_object('kind', line.kind, 'item', line.item, 'label', line.label, 'night', line.night),
             'requested', line.quantity, 'own', 0, 'others', 0, 'asOf', micros(p_moment),
-            -- This is a separate field, because older programs could not decode a new kind of restriction.
+            -- This is a separate field, because the stored form of a refusal has only two kinds of restriction.
             'opensAt', micros(line.opens_at),
-            -- The units that the holder could still get. Programs that do not support terms report this number.
+            -- The units that the holder could still get.
             'counts', json_build_array(
                 CASE WHEN line.closed THEN 0 ELSE greatest(line.buyer_limit - has - line.more + line.quantity, 0) END, 0, 0, 0, 0),
             'restriction', CASE WHEN line.closed THEN json_build_object('closed', json_build_object())

@@ -106,34 +106,3 @@ CREATE OR REPLACE FUNCTION ledger_writers() RETURNS text[] LANGUAGE sql AS $$
         WHERE l.relation = 'ledger'::regclass AND l.mode = 'RowExclusiveLock' AND l.granted
             AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database()))
 $$;
-
--- Only programs of version 0.2.0 call this, and it sleeps on their connection. `FeedReader` waits without a connection.
--- Returns a sequence number up to which no new entry can appear. A gap is an entry that was rolled back or is not
--- committed yet, which becomes clear once all current writers have finished. The function waits up to lock_timeout for
--- them, and otherwise stops before the gap. It blocks no other transaction.
-CREATE OR REPLACE FUNCTION ledger_horizon(p_after bigint) RETURNS bigint LANGUAGE plpgsql AS $$
-DECLARE
-    newest CONSTANT bigint := (SELECT coalesce(max(e.sequence), 0) FROM ledger e);
-    gapless bigint;
-    writers text[];
-BEGIN
-    IF pg_is_in_recovery() THEN
-        RAISE EXCEPTION 'a standby cannot see who is writing: read the feed from the primary' USING ERRCODE = 'feature_not_supported';
-    END IF;
-    SELECT p_after + count(*) INTO gapless FROM (
-        SELECT e.sequence - row_number() OVER (ORDER BY e.sequence) AS start
-        FROM ledger e WHERE e.sequence > p_after ORDER BY e.sequence LIMIT 5000
-    ) s WHERE s.start = p_after;
-    IF gapless >= newest OR gapless - p_after = 5000 THEN
-        RETURN least(gapless, newest);
-    END IF;
-    writers := ledger_writers();
-    FOR look IN 0..(extract(epoch FROM current_setting('lock_timeout')::interval) * 100)::int LOOP
-        IF NOT writers && ledger_writers() THEN
-            RETURN newest;
-        END IF;
-        PERFORM pg_sleep(0.01);
-    END LOOP;
-    RETURN gapless;
-END
-$$;

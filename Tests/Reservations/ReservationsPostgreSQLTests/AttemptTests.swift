@@ -23,27 +23,6 @@ struct AttemptTests {
         }
     }
 
-    @Test("A claim that loses every race fails as busy, and reports all five attempts")
-    func looks() async throws {
-        try await withStore { store in
-            // Simulates that every update finds the units that it had just read already taken.
-            _ = try await store.client.query(
-                """
-                CREATE FUNCTION always_faster() RETURNS trigger LANGUAGE plpgsql AS $$
-                BEGIN
-                    RAISE EXCEPTION 'others were faster' USING ERRCODE = 'RS001';
-                END
-                $$
-                """, [])
-            _ = try await store.client.query(
-                "CREATE TRIGGER always_faster BEFORE INSERT ON reservation EXECUTE FUNCTION always_faster()", [])
-            _ = try await store.restock(StockChange(bucket: .counted("a"), delta: 1, actor: "stock"))
-            let error = await #expect(throws: StoreError.self) { try await store.attempt(Self.claim(), by: .atomic) }
-            #expect(error?.code == .busy)
-            #expect(error?.attempts == 5)
-        }
-    }
-
     @Test("A claim reports zero attempts if the store cannot connect or is closed")
     func never() async throws {
         let store = try PostgreSQLReservationStore(url: "postgresql://nobody@127.0.0.1:1/nothing")

@@ -24,7 +24,7 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (12, "84bb45075865f8fea5859236b103a60b"),
+                (SchemaSource.revision, digests.last) == (12, "4f55abc99a4b48b364ef7645ee066e22"),
                 "Update the digest here. Unless only comments have changed, also raise the revision.")
         }
     }

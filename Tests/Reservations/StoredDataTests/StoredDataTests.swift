@@ -35,7 +35,7 @@ struct StoredDataTests {
 
     /// A migration keeps these functions for calls that are still running.
     private static let retiredFunctions = """
-        hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, batch_shortage,
+        hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, batch_shortage, ledger_horizon,
         settle(uuid[], bigint[], bigint[], text, text)
         """
 

@@ -114,7 +114,7 @@ export function giveBack(lines, order) { begin({ kind: 'return', lines, order })
 
 /** Resumes the requests and the places in waiting lines that this browser had before the page was loaded. */
 export function resume() {
-  // The page of version 0.1.0 stored only the lines of a new reservation, and no quantity for a seat.
+  // A stored wish may have only the lines of a new reservation, and no quantity for a seat.
   const counted = (/** @type {Line[]} */ lines) => lines.map(line => ({ ...line, quantity: line.quantity ?? 1 }));
   inTurn(lookAgain);
   for (const [id, wish] of Object.entries(pending.all())) {

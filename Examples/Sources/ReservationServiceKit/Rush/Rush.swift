@@ -19,7 +19,7 @@ package struct Rush: Sendable {
         beforeCounting: @Sendable () async throws -> Void = {}
     ) async throws -> RushResult {
         try await RushClient.with(plan) { client in
-            guard try await client.item(plan.item).demo != false else {
+            guard try await client.item(plan.item).demo else {
                 throw RushFailure(
                     "\(plan.item) is real stock, and units that virtual buyers confirm would stay sold: run "
                         + "the load test on a service whose store has no imported stock")

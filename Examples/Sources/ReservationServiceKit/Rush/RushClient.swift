@@ -50,8 +50,7 @@ struct RushClient: Sendable {
         let held: Int
         let sold: Int
         let available: Int
-        /// Version 0.1.0 omits this field, and has only the demo's items.
-        let demo: Bool?
+        let demo: Bool
     }
 
     struct Audit: Decodable {

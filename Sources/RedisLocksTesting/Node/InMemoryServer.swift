@@ -167,7 +167,7 @@ public final class InMemoryServer: Sendable {
     ///
     /// The default is `true`. Set it to `false` to simulate a server that refuses `CLIENT TRACKING`, so that waiting
     /// clients have to poll.
-    public var tellsOfChanges: Bool {
+    package var tellsOfChanges: Bool {
         get { state.withLock { $0.tellsOfChanges } }
         set {
             let hasChanged = state.withLock { state in
@@ -243,7 +243,7 @@ public final class InMemoryServer: Sendable {
     ///
     /// - Parameter kind: the kind of request to count.
     /// - Returns: the number of requests since the test bed was created, including those that a fault has affected.
-    public func requestCount(_ kind: RequestKind) -> Int {
+    package func requestCount(_ kind: RequestKind) -> Int {
         state.withLock { $0.received[kind] ?? 0 }
     }
 
@@ -254,7 +254,7 @@ public final class InMemoryServer: Sendable {
     /// - Parameters:
     ///   - kind: the kind of request to wait for.
     ///   - count: the total to wait for, counted from the creation of the test bed.
-    public func waitForRequests(_ kind: RequestKind, count: Int = 1) async {
+    package func waitForRequests(_ kind: RequestKind, count: Int = 1) async {
         await time.changes.wait { [self] in requestCount(kind) >= count }
     }
 

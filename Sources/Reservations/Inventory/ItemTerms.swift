@@ -18,31 +18,23 @@ public struct ItemTerms: Sendable, Hashable {
     ///
     /// The keys and values may have 4,096 bytes of UTF-8 in total. The dictionary is empty by default.
     public var attributes: [String: String]
-    /// The period in which the item is on sale. By default, it is always on sale.
-    public var window: SaleWindow = SaleWindow()
+    /// The period in which the item is on sale.
+    public var window: SaleWindow
     package var condition: ItemCondition?
 
-    /// Creates the terms of an item that has no sale window.
+    /// Creates the terms of an item.
     ///
     /// - Parameters:
     ///   - item: the name of the item.
     ///   - limitPerBuyer: the maximum number of units that one holder may have, or `nil` for no limit.
     ///   - attributes: your application's own data about the item.
-    public init(_ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:]) {
+    ///   - window: the period in which the item is on sale. By default, it is always on sale.
+    public init(
+        _ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:], window: SaleWindow = SaleWindow()
+    ) {
         self.item = item
         self.limitPerBuyer = limitPerBuyer
         self.attributes = attributes
-    }
-
-    /// Creates the terms of an item that is on sale only for a period.
-    ///
-    /// - Parameters:
-    ///   - item: the name of the item.
-    ///   - limitPerBuyer: the maximum number of units that one holder may have, or `nil` for no limit.
-    ///   - attributes: your application's own data about the item.
-    ///   - window: the period in which the item is on sale.
-    public init(_ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:], window: SaleWindow) {
-        self.init(item, limitPerBuyer: limitPerBuyer, attributes: attributes)
         self.window = window
     }
 

@@ -20,8 +20,8 @@ public struct EventFeed: Sendable {
     /// every 200 ms until one arrives or `wait` has passed.
     ///
     /// - Parameters:
-    ///   - bookmark: the bookmark of the last event or page that you have handled, or `"0"` for the beginning of the
-    ///     feed.
+    ///   - bookmark: the bookmark of the last event or page that you have handled. The default, `"0"`, is the
+    ///     beginning of the feed.
     ///   - limit: the maximum number of events to return. It is clamped to the range from 1 to 1,000.
     ///   - wait: how long to wait if there are no events, up to a day. By default, the call does not wait.
     /// - Returns: the events, oldest first, and the bookmark for the next call. The page is empty if no event arrived
@@ -30,32 +30,10 @@ public struct EventFeed: Sendable {
     ///   that part of its history in a restore or a failover. It can also throw the common errors that
     ///   ``ReservationService`` lists.
     public func page(
-        after bookmark: String, limit: Int = 100, wait: Duration = .zero
+        after bookmark: String = "0", limit: Int = 100, wait: Duration = .zero
     ) async throws(ReservationError) -> EventPage {
-        try await page(from: Self.parse(bookmark), limit: limit, wait: wait)
-    }
-
-    /// Reads a page of the events that follow a numeric cursor.
-    ///
-    /// Prefer the form that takes a bookmark. A cursor cannot detect that the store was restored, so it can then skip
-    /// events. In every other respect, the two forms behave alike.
-    ///
-    /// - Parameters:
-    ///   - cursor: the cursor of the last event or page that you have handled, or 0 for the beginning of the feed.
-    ///   - limit: the maximum number of events to return. It is clamped to the range from 1 to 1,000.
-    ///   - wait: how long to wait if there are no events, up to a day. By default, the call does not wait.
-    /// - Returns: the events, oldest first, and the position for the next call. The page is empty if no event arrived
-    ///   in time.
-    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the store has not reached this cursor. It can also
-    ///   throw the common errors that ``ReservationService`` lists.
-    public func page(
-        after cursor: Int64 = 0, limit: Int = 100, wait: Duration = .zero
-    ) async throws(ReservationError) -> EventPage {
-        try await page(from: Bookmark(cursor: cursor), limit: limit, wait: wait)
-    }
-
-    private func page(from start: Bookmark, limit: Int, wait: Duration) async throws(ReservationError) -> EventPage {
-        try await service.caller.telemetry.trace("events") { () async throws(ReservationError) in
+        let start: Bookmark = try Self.parse(bookmark)
+        return try await service.caller.telemetry.trace("events") { () async throws(ReservationError) in
             try await poll(from: start, limit: limit, wait: wait)
         }
     }
@@ -123,20 +101,10 @@ public struct EventFeed: Sendable {
     /// Nothing is read until you iterate. The iteration throws ``ReservationError/Code/invalidRequest(_:)`` if the text
     /// is not a bookmark, or if the store has lost that part of its history.
     ///
-    /// - Parameter bookmark: the bookmark of the last event or page that you have handled, or `"0"` for the beginning
-    ///   of the feed.
+    /// - Parameter bookmark: the bookmark of the last event or page that you have handled. The default, `"0"`, is the
+    ///   beginning of the feed.
     /// - Returns: a sequence that delivers events until its task is cancelled.
-    public func events(after bookmark: String) -> Events { Events(feed: self, bookmark: bookmark) }
-
-    /// Returns a sequence of the past and future events that follow a numeric cursor, or of all events by default.
-    ///
-    /// To continue after a restart, prefer the form that takes a bookmark. A cursor cannot detect that the store was
-    /// restored, so it can then skip events.
-    ///
-    /// - Parameter cursor: the cursor of the last event or page that you have handled, or 0 for the beginning of the
-    ///   feed.
-    /// - Returns: a sequence that delivers events until its task is cancelled.
-    public func events(after cursor: Int64 = 0) -> Events { events(after: Bookmark(cursor: cursor).text) }
+    public func events(after bookmark: String = "0") -> Events { Events(feed: self, bookmark: bookmark) }
 
     /// An asynchronous sequence that delivers the events of the feed, and waits for new ones.
     ///

@@ -80,7 +80,7 @@ public struct EventPage: Sendable, Hashable {
     public let events: [ReservationEvent]
     /// The number up to which the feed was read.
     ///
-    /// It can advance even if the page has no events. To read the next page, prefer ``bookmark``.
+    /// It can advance even if the page has no events. To read the next page, pass ``bookmark``.
     public let cursor: Int64
     /// The last ledger entry up to the cursor, if the store has named it.
     var end: Bookmark?

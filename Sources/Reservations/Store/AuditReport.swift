@@ -59,20 +59,13 @@ public struct AuditReport: Sendable, Hashable, Codable {
     /// The maximum number of elements in ``findings``, and also in ``orderFindings``.
     public static let maximumFindings = 100
 
-    /// Creates a report without order findings. You need this initializer only to implement a store.
+    /// Creates a report. You need this initializer only to implement a store.
     ///
-    /// Findings beyond ``maximumFindings`` are dropped.
-    public init(findings: [Finding], buckets: Int, reservations: Int) {
+    /// Each array is cut off at ``maximumFindings``.
+    public init(findings: [Finding], orderFindings: [OrderFinding] = [], buckets: Int, reservations: Int) {
         self.findings = Array(findings.prefix(Self.maximumFindings))
         self.buckets = buckets
         self.reservations = reservations
-    }
-
-    /// Creates a report for a store that also supports changes and buyers' limits.
-    ///
-    /// You need this initializer only to implement a store. Each array is cut off at ``maximumFindings``.
-    public init(findings: [Finding], orderFindings: [OrderFinding], buckets: Int, reservations: Int) {
-        self.init(findings: findings, buckets: buckets, reservations: reservations)
         orders = orderFindings.isEmpty ? nil : Array(orderFindings.prefix(Self.maximumFindings))
     }
 

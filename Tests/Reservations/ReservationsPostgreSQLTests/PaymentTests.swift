@@ -104,7 +104,7 @@ struct PaymentTests {
                 }
                 return cursor
             }
-            #expect(try await shop.service.feed.page(after: cursor.value).events.map(\.kind) == [.confirmed])
+            #expect(try await shop.service.feed.page(after: "\(cursor.value)").events.map(\.kind) == [.confirmed])
         }
     }
 }

@@ -245,7 +245,7 @@ struct PlanTests {
         ] {
             for last in [nil, rest.id] { _ = try await shop.service.orders.find(query, after: last, limit: 2) }
         }
-        _ = try await shop.service.feed.page(after: shop.service.feed.page(after: 10, limit: 2).bookmark, limit: 2)
+        _ = try await shop.service.feed.page(after: shop.service.feed.page(after: "10", limit: 2).bookmark, limit: 2)
         _ = try await shop.service.ledger(ofItem: "limited", limit: 100)
         try await shop.service.inventory.count([StockCount("limited", onHand: 10)], actor: "x", key: "\(rest.id)")
         try await shop.service.eraseHolder(shop.buy(Line(limited), by: "bob").holder)

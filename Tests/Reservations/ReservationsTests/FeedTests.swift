@@ -13,7 +13,7 @@ struct FeedTests {
             try await shop.buy(Line(shop.stock("a", 1)))
             let cursor = try await shop.service.feed.page(limit: 1).cursor
             let following = Task {
-                try await shop.service.feed.events(after: cursor).reduce(into: [ReservationEvent.Kind]()) {
+                try await shop.service.feed.events(after: "\(cursor)").reduce(into: [ReservationEvent.Kind]()) {
                     $0.append($1.kind)
                     heard.open()
                 }
@@ -55,7 +55,7 @@ struct FeedTests {
     func errors() async throws {
         let store = InMemoryReservationStore()
         let feed = try ReservationService(store: store).feed
-        var (foreign, own) = (feed.events(after: 7), feed.events())
+        var (foreign, own) = (feed.events(after: "7"), feed.events())
         #expect(try await refusalCode { try await foreign.next() }?.name == "invalid-request")
         await store.close()
         #expect(try await refusalCode { try await own.next() } == .closed)

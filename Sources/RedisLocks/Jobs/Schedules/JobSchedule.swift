@@ -17,9 +17,6 @@ extension RedisLocks {
     /// The hour is from 0 to 23, and the minute from 0 to 59. The values are checked when you create the service. That is
     /// also when a zone is read by its name from `/usr/share/zoneinfo`, or from the folder that the variable `TZDIR`
     /// names. `"UTC"` needs no file.
-    ///
-    /// > Warning: Prefer a zone's name to a `TimeZone`. In a statically linked program, `TimeZone(identifier:)` returns
-    /// `nil`, and `.current` is GMT. Foundation also has its own copy of the rules, which can be years old.
     public struct JobSchedule: Sendable, Hashable {
         private enum Days: Hashable {
             case all
@@ -27,15 +24,10 @@ extension RedisLocks {
             case dayOfMonth(Int)
         }
 
-        private enum Zone: Hashable {
-            case named(String)
-            case foundation(TimeZone)
-        }
-
         private enum Kind: Hashable {
             case every(Duration)
-            case calendar(Days, hour: Int, minute: Int, Zone)
-            case cron(String, Zone)
+            case calendar(Days, hour: Int, minute: Int, zone: String)
+            case cron(String, zone: String)
         }
 
         private let kind: Kind
@@ -54,48 +46,23 @@ extension RedisLocks {
         /// not run at a time that is skipped, and runs twice at a time that is repeated. See
         /// `docs/reference/jobs-in-detail.md#cron-lines`.
         public static func cron(_ line: String, in zone: String) -> JobSchedule {
-            JobSchedule(kind: .cron(line, .named(zone)))
+            JobSchedule(kind: .cron(line, zone: zone))
         }
 
         /// Runs the job every day at a local time, in a zone such as `"Europe/Berlin"`.
-        @_disfavoredOverload
         public static func daily(hour: Int, minute: Int = 0, in zone: String) -> JobSchedule {
-            JobSchedule(kind: .calendar(.all, hour: hour, minute: minute, .named(zone)))
+            JobSchedule(kind: .calendar(.all, hour: hour, minute: minute, zone: zone))
         }
 
         /// Runs the job once a week at a local time, in a zone such as `"Europe/Berlin"`.
-        @_disfavoredOverload
         public static func weekly(on day: Locale.Weekday, hour: Int, minute: Int = 0, in zone: String) -> JobSchedule {
-            JobSchedule(kind: .calendar(.weekday(day), hour: hour, minute: minute, .named(zone)))
+            JobSchedule(kind: .calendar(.weekday(day), hour: hour, minute: minute, zone: zone))
         }
 
         /// Runs the job once a month at a local time, in a zone such as `"Europe/Berlin"`. `day` is from 1 to 31, and a
         /// shorter month uses its last day.
-        @_disfavoredOverload
         public static func monthly(day: Int, hour: Int, minute: Int = 0, in zone: String) -> JobSchedule {
-            JobSchedule(kind: .calendar(.dayOfMonth(day), hour: hour, minute: minute, .named(zone)))
-        }
-
-        /// Runs the job every day at a local time.
-        ///
-        /// > Warning: Foundation's zones are missing in a static program, and their rules can be old. Pass a name instead.
-        public static func daily(hour: Int, minute: Int = 0, in zone: TimeZone) -> JobSchedule {
-            JobSchedule(kind: .calendar(.all, hour: hour, minute: minute, .foundation(zone)))
-        }
-
-        /// Runs the job once a week at a local time.
-        ///
-        /// > Warning: Foundation's zones are missing in a static program, and their rules can be old. Pass a name instead.
-        public static func weekly(on day: Locale.Weekday, hour: Int, minute: Int = 0, in zone: TimeZone) -> JobSchedule
-        {
-            JobSchedule(kind: .calendar(.weekday(day), hour: hour, minute: minute, .foundation(zone)))
-        }
-
-        /// Runs the job once a month at a local time. `day` is from 1 to 31, and a shorter month uses its last day.
-        ///
-        /// > Warning: Foundation's zones are missing in a static program, and their rules can be old. Pass a name instead.
-        public static func monthly(day: Int, hour: Int, minute: Int = 0, in zone: TimeZone) -> JobSchedule {
-            JobSchedule(kind: .calendar(.dayOfMonth(day), hour: hour, minute: minute, .foundation(zone)))
+            JobSchedule(kind: .calendar(.dayOfMonth(day), hour: hour, minute: minute, zone: zone))
         }
 
         /// Checks the values, and reads the zone.
@@ -121,7 +88,7 @@ extension RedisLocks {
             }
         }
 
-        private static func timetable(ofLine text: String, in zone: Zone, ofJob job: String) throws(LockError)
+        private static func timetable(ofLine text: String, in zone: String, ofJob job: String) throws(LockError)
             -> Timetable
         {
             let line: CronLine
@@ -161,22 +128,16 @@ extension RedisLocks {
             }
         }
 
-        private static func read(_ zone: Zone, ofJob job: String) throws(LockError) -> (
+        private static func read(_ zone: String, ofJob job: String) throws(LockError) -> (
             name: String, offset: @Sendable (Int64) -> Int64
         ) {
-            switch zone {
-            case .foundation(let zone):
-                let name: String = zone.identifier == "GMT" ? "UTC" : zone.identifier
-                return (name, { Int64(zone.secondsFromGMT(for: Date(timeIntervalSince1970: Double($0)))) })
-            case .named(let text):
-                let name: String = String(SettingText.unquoted(text))
-                if ["UTC", "ETC/UTC", "GMT"].contains(name.uppercased()) { return ("UTC", { _ in 0 }) }
-                do {
-                    let file: ZoneFile = try ZoneFile(named: name)
-                    return (name, { file.offset(at: $0) })
-                } catch {
-                    throw Self.error("the time zone \(LockName.quoted(name)), \(error.reason)", ofJob: job)
-                }
+            let name: String = String(SettingText.unquoted(zone))
+            if ["UTC", "ETC/UTC", "GMT"].contains(name.uppercased()) { return ("UTC", { _ in 0 }) }
+            do {
+                let file: ZoneFile = try ZoneFile(named: name)
+                return (name, { file.offset(at: $0) })
+            } catch {
+                throw Self.error("the time zone \(LockName.quoted(name)), \(error.reason)", ofJob: job)
             }
         }
 

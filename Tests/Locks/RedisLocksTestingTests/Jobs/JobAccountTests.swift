@@ -317,7 +317,7 @@ struct JobAccountTests {
         "A later time, or a zone with other rules, runs again with a warning, and an equal schedule does neither",
         arguments: [
             (RedisLocks.JobSchedule.daily(hour: 0, minute: 30, in: "UTC"), [0, 30]),
-            (.daily(hour: 6, in: "Asia/Kolkata"), [0, 30]), (.daily(hour: 0, in: .gmt), [0]),
+            (.daily(hour: 6, in: "Asia/Kolkata"), [0, 30]), (.daily(hour: 0, in: "UTC"), [0]),
         ])
     func changedSchedule(schedule: RedisLocks.JobSchedule, started: [Int]) async throws {
         try await ServiceBed.with { bed, test in

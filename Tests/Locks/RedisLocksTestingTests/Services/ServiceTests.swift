@@ -14,7 +14,7 @@ struct ServiceTests {
     func firstStart(minute: Int) async throws {
         try await ServiceBed.with { bed, test in
             await bed.advance(by: .seconds(minute * 60))
-            async let _ = bed.locks.jobService("job", schedule: .daily(hour: 3, in: .gmt)) { test.note($1) }.run()
+            async let _ = bed.locks.jobService("job", schedule: .daily(hour: 3, in: "UTC")) { test.note($1) }.run()
             await bed.advance(by: .seconds(1620 * 60 - minute * 60))
             #expect(test.started == (minute < 240 ? [180, 1620] : [1620]) && test.logged("service") == 1)
             #expect(test.logged(minute < 180 ? "2026-01-01T03:00:00Z" : "2026-01-02T03:00:00Z") == 1)
@@ -154,7 +154,7 @@ struct ServiceTests {
                 bed.locks.leaderService("held") { _ in Issue.record() },
                 bed.locks.leaderService("failing") { _ in throw ServiceBed.Trouble() },
                 bed.locks.jobService("held", schedule: hourly) { _, _ in Issue.record() },
-                bed.locks.jobService("later", schedule: .daily(hour: 3, in: .gmt)) { _, _ in Issue.record() })
+                bed.locks.jobService("later", schedule: .daily(hour: 3, in: "UTC")) { _, _ in Issue.record() })
             let working = try test.group(
                 bed.locks.jobService("job", schedule: hourly) {
                     try await test.work(for: 120)
@@ -238,8 +238,8 @@ struct ServiceTests {
         try await LockTestBed.with { bed in
             let locks = bed.locks
             let schedules: [RedisLocks.JobSchedule] = [
-                .every(.zero), .daily(hour: 24, in: .gmt), .weekly(on: .friday, hour: 0, minute: -1, in: .gmt),
-                .monthly(day: 0, hour: 0, in: .gmt),
+                .every(.zero), .daily(hour: 24, in: "UTC"), .weekly(on: .friday, hour: 0, minute: -1, in: "UTC"),
+                .monthly(day: 0, hour: 0, in: "UTC"),
             ]
             for schedule in schedules {
                 #expect(throws: LockError.self) { try locks.jobService("a", schedule: schedule) { _, _ in } }

@@ -34,7 +34,8 @@ enum ConsumerChecks {
             try await shop.buy(seats[0], seats[1])
             let cursor = try await consumers(of: shop).currentCursor()
             let hold = try await shop.hold(seats[2])
-            try same(try await shop.service.feed.page(after: cursor).events.map(\.reservation), [hold], "The events")
+            try same(
+                try await shop.service.feed.page(after: "\(cursor)").events.map(\.reservation), [hold], "The events")
         },
     ]
 

@@ -34,7 +34,8 @@ enum FeedChecks {
         try same(events.filter(\.isPartialReturn).map(\.reservation.id), [rest.id], "Partial returns")
         for (index, event) in events.enumerated() {
             try same(event.reservation, try await shop.stored(expected[index].of), "The reservation's current state")
-            try same(try await feed.page(after: event.cursor).events, Array(events[(index + 1)...]), "After \(index)")
+            try same(
+                try await feed.page(after: "\(event.cursor)").events, Array(events[(index + 1)...]), "After \(index)")
         }
         for limit in 1...3 { try same(try await read(shop, inPagesOf: limit), events, "In pages of \(limit)") }
     }
@@ -43,7 +44,7 @@ enum FeedChecks {
     private static func read(_ shop: ShopChecker, inPagesOf limit: Int) async throws -> [ReservationEvent] {
         var (events, cursor) = ([ReservationEvent](), Int64(0))
         while true {
-            let page = try await shop.service.feed.page(after: cursor, limit: limit)
+            let page = try await shop.service.feed.page(after: "\(cursor)", limit: limit)
             if page.events.isEmpty { return events }
             try check(page.events.count <= limit && page.cursor > cursor, "A page of \(limit) after \(cursor): \(page)")
             (events, cursor) = (events + page.events, page.cursor)
@@ -56,12 +57,12 @@ enum FeedChecks {
         let hold = try await shop.hold(Line(shop.seats(150)[0]))
         let page = try await feed.page(limit: 1)
         try same(page.events.map(\.reservation), [hold], "The first event after an import")
-        let end = try await feed.page(after: page.cursor, limit: .max, wait: .milliseconds(10))
+        let end = try await feed.page(after: "\(page.cursor)", limit: .max, wait: .milliseconds(10))
         try check(end.events.isEmpty && end.cursor == page.cursor, "At the end: \(end)")
         for cursor in [end.cursor + 1, .max] {
-            try await refused(as: "invalid-request") { try await feed.page(after: cursor) }
+            try await refused(as: "invalid-request") { try await feed.page(after: "\(cursor)") }
         }
-        async let awaited = feed.page(after: end.cursor, wait: shop.rig.patience)
+        async let awaited = feed.page(after: "\(end.cursor)", wait: shop.rig.patience)
         try await shop.confirm(hold)
         try same(try await awaited.events.map(\.kind), [.confirmed], "The event that the reader waited for")
     }
@@ -77,7 +78,7 @@ enum FeedChecks {
         try same(page.events.map(\.kind), [.held, .confirmed], "Events")
         try same(try await feed.page(after: page.events[0].bookmark).events, [page.events[1]], "After an event")
         try same(try await feed.page(limit: 1).bookmark, page.events[0].bookmark, "The bookmark of a full page")
-        try same(try await feed.page(after: page.cursor).bookmark, page.bookmark, "The bookmark for a cursor")
+        try same(try await feed.page(after: "\(page.cursor)").bookmark, page.bookmark, "The bookmark for a cursor")
         let hold = try await shop.hold(Line(seats[2]))
         for text in [page.bookmark, "\(page.cursor)"] {
             try same(try await feed.page(after: text).events.map(\.reservation), [hold], "After \(text)")

@@ -56,7 +56,7 @@ final class FeedFollower: Sendable {
         var cursor: Int64 = 0
         var states: [BucketState] = []
         try await waitUntil("the feed has come to the ledger's end", within: .seconds(600)) {
-            let page = try await service.feed.page(after: cursor, limit: 1_000)
+            let page = try await service.feed.page(after: "\(cursor)", limit: 1_000)
             events += page.events
             cursor = page.cursor
             guard page.events.isEmpty else { return false }

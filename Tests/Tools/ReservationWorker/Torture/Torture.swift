@@ -114,7 +114,7 @@ struct Torture {
         try await keeper.open()
         try await service.inventory.set(TortureHall.levels, actor: "stock")
         async let _ = follower.follow { cursor in
-            try await patiently { try await service.feed.page(after: cursor, limit: 1_000, wait: .seconds(1)) }
+            try await patiently { try await service.feed.page(after: "\(cursor)", limit: 1_000, wait: .seconds(1)) }
                 .events.map(FeedFollower.Mark.init)
         }
         async let keeping = keeper.run { slots.allSatisfy(\.isEnding) }

@@ -47,8 +47,7 @@ public protocol InventoryStore: ReservationStore {
     /// its sold units plus the count.
     ///
     /// The store must write the idempotency key in the same transaction, and must never delete it. If it already has
-    /// the key, it skips the counts, and sets only the levels and terms. The default implementation throws
-    /// ``StoreError/Code/misconfigured``.
+    /// the key, it skips the counts, and sets only the levels and terms.
     ///
     /// - Parameter stocktake: the counts, levels and terms, with the idempotency key.
     /// - Returns: the result of the stocktake, or the reason why nothing was changed.
@@ -56,15 +55,11 @@ public protocol InventoryStore: ReservationStore {
 
     /// Reads the totals of items by their names, in one snapshot.
     ///
-    /// The default implementation throws ``StoreError/Code/misconfigured``.
-    ///
     /// - Parameter items: the names of the items. No name appears twice.
     /// - Returns: the totals of those items that have buckets, in any order.
     func totals(of items: [String]) async throws(StoreError) -> [ItemTotals]
 
     /// Reads the totals of the first items in a range of names, in one snapshot. Names are compared by their bytes.
-    ///
-    /// The default implementation throws ``StoreError/Code/misconfigured``.
     ///
     /// - Parameters:
     ///   - first: the first name of the range.
@@ -72,30 +67,6 @@ public protocol InventoryStore: ReservationStore {
     ///   - limit: the maximum number of items to return.
     /// - Returns: the totals of those items that have buckets, in any order.
     func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals]
-}
-
-extension InventoryStore {
-    /// Throws ``StoreError/Code/misconfigured``, because a store supports totals only if it implements this method.
-    public func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] { throw noTotals }
-
-    /// Throws ``StoreError/Code/misconfigured``, because a store supports totals only if it implements this method.
-    public func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
-        throw noTotals
-    }
-
-    private var noTotals: StoreError {
-        StoreError(
-            .misconfigured,
-            "The store does not support totals. Implement both `totals` methods in the store and in any wrapper around it."
-        )
-    }
-
-    /// Throws ``StoreError/Code/misconfigured``, because a store supports stocktakes only if it implements this method.
-    public func count(_ stocktake: Stocktake) async throws(StoreError) -> StocktakeOutcome {
-        throw StoreError(
-            .misconfigured,
-            "The store does not support stocktakes. Implement `count(_:)` in the store and in any wrapper around it.")
-    }
 }
 
 /// The capacity that you want a bucket to have, for ``Inventory/set(_:terms:actor:dryRun:)``.

@@ -23,8 +23,7 @@ public protocol OrderStore: ReservationStore {
     /// Replaces a confirmed reservation with one that may have other units, in one transaction.
     ///
     /// The method works like ``replace(_:)`` with ``Replacement/isReturn``, except that the new reservation may have
-    /// additional units. The store must set its ``Reservation/isExchange``. The default implementation throws
-    /// ``StoreError/Code/misconfigured``.
+    /// additional units. The store must set its ``Reservation/isExchange``.
     ///
     /// - Parameter replacement: the reservation to replace, and the id and lines of the new one.
     /// - Returns: ``ResolutionOutcome/done(_:)`` with the new reservation, or the reason why nothing was changed.
@@ -58,8 +57,7 @@ public protocol OrderStore: ReservationStore {
     /// holder. It deletes the holder's idempotency keys, except that the keys of partial returns and exchanges pass to
     /// the pseudonym, because an operator may repeat those requests.
     ///
-    /// Any other call for this holder must take effect entirely before or entirely after this one. The default
-    /// implementation throws ``StoreError/Code/misconfigured``.
+    /// Any other call for this holder must take effect entirely before or entirely after this one.
     ///
     /// - Parameters:
     ///   - holder: the id to remove.
@@ -67,22 +65,6 @@ public protocol OrderStore: ReservationStore {
     /// - Returns: the number of reservations that have the pseudonym, or the numbers of holds and requests that prevent
     ///   the erasure.
     func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome
-}
-
-extension OrderStore {
-    /// Throws ``StoreError/Code/misconfigured``, because a store supports exchanges only if it implements this method.
-    public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
-        throw StoreError(
-            .misconfigured,
-            "The store does not support exchanges. Implement `exchange(_:)` in the store and in any wrapper around it.")
-    }
-
-    /// Throws ``StoreError/Code/misconfigured``, because a store supports erasure only if it implements this method.
-    public func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
-        throw StoreError(
-            .misconfigured,
-            "The store cannot erase holders. Implement `erase(holder:pseudonym:)` in it and in any wrapper around it.")
-    }
 }
 
 /// A request to replace a reservation with one that has different lines, which only authors of stores need.

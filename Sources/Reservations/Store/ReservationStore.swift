@@ -84,16 +84,13 @@ public protocol ReservationStore: Sendable {
     ///
     /// Return an empty list for a claim that might have any other outcome. For example, a claim whose idempotency key
     /// already has a hold must get an empty list, even if that hold has just taken the last unit. An empty list is
-    /// always safe, because the service then makes the claim. The default implementation returns only empty lists.
+    /// always safe, because the service then makes the claim.
     ///
     /// - Parameter claims: The claims to check.
     /// - Returns: One list of shortages for each claim, in the order of the claims.
     func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]]
 
     /// Checks whether the store has a request with this caller and idempotency key, without changing anything.
-    ///
-    /// The default implementation sends ``restock(_:)`` a change that every store must refuse, and checks whether the
-    /// store objects to the key first.
     ///
     /// - Parameter name: The caller and the idempotency key.
     /// - Returns: `true` if such a request is stored, whatever its operation and parameters were.
@@ -170,8 +167,7 @@ public protocol ReservationStore: Sendable {
 
     /// Reads one page of the names of the items that have buckets.
     ///
-    /// The default implementation returns no names. With it, the service cannot detect that a new item's name is
-    /// another Unicode spelling of an existing one.
+    /// The service uses them to detect that a new item's name is another Unicode spelling of an existing one.
     ///
     /// - Parameters:
     ///   - last: The last name of the previous page, or `nil` for the first page.
@@ -213,22 +209,6 @@ extension ReservationStore {
     public func attempt(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimAnswer {
         ClaimAnswer(try await self.claim(claim, by: rule), attempts: 1)
     }
-
-    /// Returns an empty list for each claim, so that the service makes every claim in full.
-    public func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] { claims.map { _ in [] } }
-
-    /// Checks for a stored request by sending ``ReservationStore/restock(_:)`` an impossible change with its key.
-    public func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
-        let bucket = Bucket.counted("key probe")
-        let request = RequestKey(caller: name.caller, key: name.key, operation: "restock", fingerprint: "none")
-        let change = StockChange(
-            bucket: bucket, delta: -bucket.maximumCapacity - 1, actor: name.caller, request: request)
-        if case .key = try await restock(change) { return true }
-        return false
-    }
-
-    /// Returns no names, so the service does not compare the spelling of a new item with those of existing items.
-    public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] { [] }
 }
 
 // The protocol itself cannot inherit `Service`: conditional conformances in users' code would stop compiling.

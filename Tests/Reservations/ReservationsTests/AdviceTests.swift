@@ -5,56 +5,8 @@ import Testing
 
 @Suite("Rare errors of reservations, and their advice", .timeLimit(.minutes(5)))
 struct AdviceTests {
-    /// A wrapper that was written before the optional methods of these protocols existed.
-    private struct OldWrapper: StoreWrapper, InventoryStore, OrderStore {
-        let store = InMemoryReservationStore()
-        var inner: any ReservationStore { store }
-
-        func setStock(_ levels: [StockLevel], terms: [ItemTerms], actor: String, dryRun: Bool) async throws(StoreError)
-            -> StockLevelOutcome
-        {
-            try await store.setStock(levels, terms: terms, actor: actor, dryRun: dryRun)
-        }
-
-        func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
-            try await store.setClosed(isClosed, item: item, actor: actor)
-        }
-
-        func itemStates(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {
-            try await store.itemStates(after: last, limit: limit)
-        }
-
-        func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
-            try await store.replace(replacement)
-        }
-
-        func reservations(matching query: ReservationQuery, after last: ReservationID?, limit: Int)
-            async throws(StoreError) -> [Reservation]
-        {
-            try await store.reservations(matching: query, after: last, limit: limit)
-        }
-
-        func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
-            try await store.events(after: cursor, limit: limit)
-        }
-    }
-
     private func message(of call: () async throws -> Any) async -> String {
         await #expect(throws: ReservationError.self) { _ = try await call() }?.message ?? ""
-    }
-
-    @Test("A wrapper without an optional method is told which one it lacks")
-    func oldWrapper() async throws {
-        let wrapper = OldWrapper()
-        let service = try ReservationService(store: wrapper)
-        for item in ["a", "b"] { try await wrapper.store.stock(.counted(item), 1) }
-        let sale = try await service.confirm(service.reserve([Line(.counted("a"))], for: "ann").id, for: "ann")
-        #expect(await message { try await service.inventory.totals(of: ["a"]) }.contains("both `totals` methods"))
-        #expect(await message { try await service.eraseHolder("bob") }.contains("`erase(holder:pseudonym:)`"))
-        let exchange = await message {
-            try await service.orders.exchange(sale.id, to: [Line(.counted("b"))], for: "ann", key: "k")
-        }
-        #expect(exchange.contains("`exchange(_:)`"))
     }
 
     @Test("A timeout outside its range is refused with that range")

@@ -46,6 +46,12 @@ private struct HookedStore: StoreWrapper, SeatingStore, BatchingStore {
         try await hooked("items", memory.items(after: last, limit: limit))
     }
 
+    func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] { try await memory.totals(of: items) }
+
+    func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
+        try await memory.totals(from: first, before: end, limit: limit)
+    }
+
     func seats(ofItem item: String) async throws(StoreError) -> [Seat] {
         try await hooked("seats", memory.seats(ofItem: item))
     }

@@ -17,6 +17,11 @@ extension StoreWrapper {
         try await inner.claim(claim, by: rule)
     }
 
+    /// Finds none, so that every claim reaches the wrapper.
+    package func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] { claims.map { _ in [] } }
+
+    package func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool { try await inner.hasRequest(name) }
+
     package var settlingTime: Duration { inner.settlingTime }
 
     package func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
@@ -124,6 +129,10 @@ package struct FlakyStore: StoreWrapper {
 
     package func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome {
         try await through { () async throws(StoreError) in try await inner.restock(change) }
+    }
+
+    package func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool {
+        try await through { () async throws(StoreError) in try await inner.hasRequest(name) }
     }
 
     package func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {

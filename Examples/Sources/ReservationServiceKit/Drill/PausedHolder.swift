@@ -82,6 +82,16 @@ private final class PausingStore: ReservationStore, Sendable {
         return try result.get()
     }
 
+    func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
+        try await store.shortages(for: claims)
+    }
+
+    func hasRequest(_ name: RequestName) async throws(StoreError) -> Bool { try await store.hasRequest(name) }
+
+    func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
+        try await store.items(after: last, limit: limit)
+    }
+
     func migrate() async throws(StoreError) { try await store.migrate() }
 
     func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome { try await store.restock(change) }

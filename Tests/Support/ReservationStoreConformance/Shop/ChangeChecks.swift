@@ -169,6 +169,14 @@ private struct FlakyOrderStore: StoreWrapper, OrderStore {
         try await flaky.through { () async throws(StoreError) in try await orders.replace(replacement) }
     }
 
+    func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await flaky.through { () async throws(StoreError) in try await orders.exchange(replacement) }
+    }
+
+    func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
+        try await orders.erase(holder: holder, pseudonym: pseudonym)
+    }
+
     func reservations(
         matching query: ReservationQuery, after last: ReservationID?, limit: Int
     ) async throws(StoreError) -> [Reservation] {

@@ -346,7 +346,7 @@ public final class WaitingLine: Service, Sendable {
     ///
     /// - Parameter limit: the time at which the stream ends with ``TicketNews/tooLate``, or `nil` for no limit.
     func enter(
-        _ claim: Claim, until limit: ContinuousClock.Instant? = nil
+        _ claim: Claim, until limit: ContinuousClock.Instant?
     ) async throws(StoreError) -> (partition: Int, asker: Int64, IntakeOutcome, AsyncStream<TicketNews>?) {
         guard board.isOpen else {
             throw StoreError(

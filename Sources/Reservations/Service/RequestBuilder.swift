@@ -21,7 +21,7 @@ struct RequestBuilder: Sendable {
         let claim = try claim(cart, for: holder, ttl: ttl, key: key, fingerprint: fingerprint)
         try configuration.checkLines(of: cart)
         let strategy = configuration.strategy(for: cart)
-        if let most = strategy.implementation.maximumBuckets, cart.lines.count > most {
+        if let most = strategy.maximumBuckets, cart.lines.count > most {
             throw .tooManyBuckets(cart.lines.count, maximum: most, strategy: strategy.name)
         }
         return (claim, strategy)
@@ -35,7 +35,7 @@ struct RequestBuilder: Sendable {
         if let flaw = Bucket.counted(best.item).flaw { throw .invalid("/best/item", flaw) }
         let cart = Cart(probing: best.item)
         let strategy = configuration.strategy(for: cart)
-        let most = min(limits.linesPerRequest, strategy.implementation.maximumBuckets ?? .max)
+        let most = min(limits.linesPerRequest, strategy.maximumBuckets ?? .max)
         guard best.count >= 1, best.count <= most else {
             throw .invalid(
                 "/best/count", "You asked for \(best.count) seats. The number must be from 1 to \(most).",

@@ -169,9 +169,16 @@ final class Reserver: Sendable {
     private func send(
         _ claim: Claim, by strategy: Strategy, _ grouping: Grouping
     ) async -> GroupedAttempt<StrategyResult> {
-        guard let builtIn = strategy.builtIn else {
-            return GroupedAttempt(answer: await strategy.implementation.claim(claim, in: caller.store))
+        switch strategy.implementation {
+        case .builtIn(let builtIn): await send(claim, by: builtIn, grouping)
+        case .custom(let custom): GroupedAttempt(answer: await custom.claim(claim, in: caller.store))
+        case .queued: preconditionFailure("A claim for a waiting line was sent to the store directly.")
         }
+    }
+
+    private func send(
+        _ claim: Claim, by builtIn: any BuiltInStrategy, _ grouping: Grouping
+    ) async -> GroupedAttempt<StrategyResult> {
         guard let commit else {
             return GroupedAttempt(answer: await builtIn.attemptAlone(claim, in: caller.store, on: caller.clock))
         }

@@ -2,7 +2,10 @@ import Reactor
 
 /// One of the library's own strategies, which send single claims and batches in the same way. ``Retry`` handles their
 /// failures.
-protocol BuiltInStrategy: ReservationStrategy, AnyObject {
+protocol BuiltInStrategy: AnyObject, Sendable {
+    var name: String { get }
+    /// See ``ReservationStrategy/maximumBuckets``.
+    var maximumBuckets: Int? { get }
     /// How often a claim is tried if the store is busy, or refuses its fencing token.
     var maximumTries: Int { get }
     /// Whether a batch may have claims for different items.
@@ -21,20 +24,13 @@ protocol BuiltInStrategy: ReservationStrategy, AnyObject {
 }
 
 extension BuiltInStrategy {
+    var maximumBuckets: Int? { nil }
     var maximumTries: Int { 3 }
     var mixesItems: Bool { true }
     var limiter: ConcurrencyLimiter? { nil }
     var maximumBatchBuckets: Int? { nil }
     var lockTimeout: Duration? { nil }
     var mayTakeTurns: Bool { true }
-
-    /// The entry point for custom strategies that wrap this one. The service uses its own retry loop instead, which
-    /// also resolves unknown outcomes and ends expired holds.
-    func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-        let clock: RuntimeClock = .of(store)
-        var retry = Retry(limits: RetryPolicy.Limits(maximumTries: maximumTries, maximumRounds: 1), clock: clock)
-        return await retry.claim { _ in GroupedAttempt(answer: await attemptAlone(claim, in: store, on: clock)) }
-    }
 
     func attemptAlone(
         _ claim: Claim, in store: any ReservationStore, on clock: RuntimeClock, stallTime: Duration? = nil

@@ -14,40 +14,68 @@ import RedisLocks
 /// `docs/reference/reservations-in-detail.md#strategies`. To write a strategy of your own, conform to
 /// ``ReservationStrategy``.
 public struct Strategy: Sendable {
-    /// The underlying strategy that sends claims to the store.
-    public let implementation: any ReservationStrategy
+    enum Implementation {
+        case builtIn(any BuiltInStrategy)
+        case queued(WaitingLine)
+        case custom(any ReservationStrategy)
+    }
+
+    let implementation: Implementation
     /// The strategy's longest configured wait for a row, a lock or a turn, or `nil` if that is unknown.
     let longestWait: Duration?
     /// Whether claims are so expensive that it pays to check for a shortage with a read before each one.
     let readsFirst: Bool
-    /// The implementation, if it takes batches.
-    let builtIn: (any BuiltInStrategy)?
 
     /// Wraps a strategy of your own, so that you can use it in the service's configuration.
     ///
     /// - Parameter implementation: Your strategy. It receives each claim separately, without group commit.
     public init(_ implementation: any ReservationStrategy) {
-        self.init(implementation, longestWait: implementation.waitingLine?.configuration.maximumWait)
+        self.init(.custom(implementation), longestWait: implementation.waitingLine?.configuration.maximumWait)
     }
 
-    private init(_ implementation: any ReservationStrategy, longestWait: Duration?, readsFirst: Bool = false) {
+    private init(_ implementation: Implementation, longestWait: Duration?, readsFirst: Bool = false) {
         self.implementation = implementation
         self.longestWait = longestWait
         self.readsFirst = readsFirst
-        builtIn = implementation as? any BuiltInStrategy
     }
 
+    /// The implementation, if it takes batches.
+    var builtIn: (any BuiltInStrategy)? { if case .builtIn(let strategy) = implementation { strategy } else { nil } }
+
     var mayNeedRedis: Bool { builtIn == nil || builtIn is LockedStrategy }
-    var line: WaitingLine? { implementation.waitingLine }
+
+    var line: WaitingLine? {
+        switch implementation {
+        case .builtIn: nil
+        case .queued(let line): line
+        case .custom(let strategy): strategy.waitingLine
+        }
+    }
+
+    var maximumBuckets: Int? {
+        switch implementation {
+        case .builtIn(let strategy): strategy.maximumBuckets
+        case .queued: nil
+        case .custom(let strategy): strategy.maximumBuckets
+        }
+    }
 
     /// The constant name that identifies the strategy in metrics, logs and error messages, such as `atomic`.
-    public var name: String { implementation.name }
+    public var name: String {
+        switch implementation {
+        case .builtIn(let strategy): strategy.name
+        case .queued: Self.queuedName
+        case .custom(let strategy): strategy.name
+        }
+    }
+
+    static let queuedName: String = "queued"
 
     /// The default strategy, which checks and takes the units in one transaction.
     ///
     /// The transaction waits in the database for rows that are locked, for as long as the store's settings allow. After
     /// three tries that find the store busy, the request fails with ``ReservationError/Code/busy``.
-    public static var atomic: Strategy { Strategy(RowLockStrategy.atomic, longestWait: .zero) }
+    public static var atomic: Strategy { Strategy(.builtIn(RowLockStrategy.atomic), longestWait: .zero) }
 
     /// Creates a strategy that reads the buckets' versions, and writes only if they have not changed since.
     ///
@@ -59,7 +87,7 @@ public struct Strategy: Sendable {
     ///   8.
     /// - Returns: The strategy named `optimistic`.
     public static func optimistic(attempts: Int = 8) -> Strategy {
-        Strategy(OptimisticStrategy(maximumTries: min(max(attempts, 1), 100)), longestWait: .zero)
+        Strategy(.builtIn(OptimisticStrategy(maximumTries: min(max(attempts, 1), 100))), longestWait: .zero)
     }
 
     /// Creates a strategy that locks the buckets' rows, with a timeout of its own, before it reads and writes them.
@@ -73,7 +101,7 @@ public struct Strategy: Sendable {
     public static func pessimistic(lockTimeout: Duration = .seconds(2)) -> Strategy {
         let lockTimeout = min(max(lockTimeout, .milliseconds(1)), .seconds(86_400))
         let implementation = RowLockStrategy(name: "pessimistic", rule: .pessimistic(lockTimeout: lockTimeout))
-        return Strategy(implementation, longestWait: lockTimeout)
+        return Strategy(.builtIn(implementation), longestWait: lockTimeout)
     }
 
     /// Creates a strategy that takes a distributed lock on all buckets of a cart, and writes under its fencing token.
@@ -92,7 +120,8 @@ public struct Strategy: Sendable {
     ///   - options: The lease's duration, the time to wait for the lock, and what to do if Redis is unreachable.
     /// - Returns: The strategy named `locked`.
     public static func locked(_ locks: RedisLocks, options: LockOptions = LockOptions()) -> Strategy {
-        Strategy(LockedStrategy(locks: locks, options: options), longestWait: options.wait.budget, readsFirst: true)
+        let implementation = LockedStrategy(locks: locks, options: options)
+        return Strategy(.builtIn(implementation), longestWait: options.wait.budget, readsFirst: true)
     }
 
     /// The settings for the distributed lock that ``locked(_:options:)`` takes.
@@ -143,6 +172,6 @@ extension Strategy {
     ///   run it alongside the service.
     /// - Returns: The strategy named `queued`.
     public static func queued(_ line: WaitingLine) -> Strategy {
-        Strategy(QueuedStrategy(line: line))
+        Strategy(.queued(line), longestWait: line.configuration.maximumWait)
     }
 }

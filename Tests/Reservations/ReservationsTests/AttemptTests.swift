@@ -32,7 +32,7 @@ struct AttemptTests {
         for strategy in Self.strategies {
             let store = InsistentStore { $0 == 1 ? StoreError(.busy, "A deadlock.", attempts: 3) : nil }
             try await store.stockShirts()
-            let result = await strategy.implementation.claim(shirtClaim(), in: store)
+            let result = try await Claimant(strategy, in: store).claim()
             #expect(result.attempts == 7, "\(strategy.name)")
             #expect(store.asked.value == 2, "\(strategy.name)")
         }

@@ -43,8 +43,7 @@ struct LockNameTests {
             var options = Strategy.LockOptions()
             options.prefix = "{"
             options.whenUnavailable = .fallback
-            let result = await Strategy.locked(bed.locks, options: options).implementation.claim(
-                shirtClaim(), in: store)
+            let result = try await Claimant(Strategy.locked(bed.locks, options: options), in: store).claim()
             guard case .failure(let error) = result.outcome else { return #expect(Bool(false), "\(result.outcome)") }
             #expect(error.code == .misconfigured)
             #expect(!result.fellBack)

@@ -13,8 +13,8 @@ struct LockedStrategyTests {
         _ bed: LockTestBed, in store: any ReservationStore, _ options: Strategy.LockOptions = .init(),
         by holder: String = "ann"
     ) async throws -> StrategyResult {
-        let strategy = Strategy.locked(bed.locks, options: options).implementation
-        return try await bed.advanceUntilDone { await strategy.claim(shirtClaim(by: holder), in: store) }
+        let claimant = try Claimant(.locked(bed.locks, options: options), in: store)
+        return try await bed.advanceUntilDone { try await claimant.claim(by: holder) }
     }
 
     @Test("The store gets the lease's token, and the lock is free afterwards")
@@ -106,7 +106,7 @@ struct LockedStrategyTests {
     @Test("If Redis is down under `fallback`, the store decides without a lock and the result says so")
     func fallback() async throws {
         try await LockTestBed.with { bed in
-            let store = InMemoryReservationStore()
+            let store = ScriptedStore { _, _, _ in nil }
             try await store.stockShirts(1)
             bed.nodes[0].inject(.unreachable)
             var options = Strategy.LockOptions()
@@ -161,12 +161,12 @@ struct LockedStrategyTests {
             bed.nodes[0].inject(.unreachable)
             var options = Strategy.LockOptions()
             options.whenUnavailable = .fallback
-            let strategy = Strategy.locked(bed.locks, options: options).implementation
-            let first = try await bed.advanceUntilDone { await strategy.claim(shirtClaim(), in: store) }
+            let claimant = try Claimant(.locked(bed.locks, options: options), in: store)
+            let first = try await bed.advanceUntilDone { try await claimant.claim() }
             #expect(first.fellBack)
             let waiter = Task(executorPreference: bed.executor) { try await bed.locks.withLock("other") { _ in } }
             await bed.settle()
-            let second = await strategy.claim(shirtClaim(by: "bob"), in: store)
+            let second = try await claimant.claim(by: "bob")
             #expect(second.fellBack && second.attempts == 1)
             waiter.cancel()
             _ = await waiter.result
@@ -226,12 +226,12 @@ struct LockedStrategyTests {
         try await memory.stockShirts(1)
         let (arrived, resume) = (Gate(), Gate())
         let store = PausedStore(inner: memory, arrived: arrived, resume: resume)
-        let strategy = Strategy.locked(bed.locks).implementation
-        let task = Task { await strategy.claim(shirtClaim(), in: store) }
+        let claimant = try Claimant(.locked(bed.locks), in: store)
+        let task = Task { try await claimant.claim() }
         await arrived.wait()
         await bed.loseLease("rsv:shirt", as: loss)
         resume.open()
-        let result = await task.value
+        let result = try await task.value
         #expect(try result.outcome.get().reservation?.state == .held)
         #expect(try await memory.states(of: [.counted("shirt")]).first?.held == 1)
         #expect(try await memory.audit(grace: .zero).isClean)
@@ -272,11 +272,11 @@ struct LockedStrategyTests {
         bed.hold("rsv:shirt")
         var options = Strategy.LockOptions()
         options.whenUnavailable = .fallback
-        let strategy = Strategy.locked(bed.locks, options: options).implementation
-        let task = Task { await strategy.claim(shirtClaim(), in: store) }
+        let claimant = try Claimant(.locked(bed.locks, options: options), in: store)
+        let task = Task { try await claimant.claim() }
         while bed.nodes[0].requestCount(.acquire) == 0 { await Task.yield() }
         task.cancel()
-        let result = await task.value
+        let result = try await task.value
         guard case .failure(let error) = result.outcome else { return #expect(Bool(false), "\(result.outcome)") }
         #expect(error.code == .cancelled)
         #expect(!result.fellBack)
@@ -296,11 +296,8 @@ struct LockedStrategyTests {
                 return .success(.versionConflict)
             }
             for bucket in buckets { _ = try await store.restock(StockChange(bucket: bucket, delta: 1, actor: "stock")) }
-            let claim = Claim(
-                id: .make(), holder: "ann", cart: Cart(trusted: buckets.map { Line($0) }), ttl: .seconds(60),
-                totalHold: .seconds(60), maximumLiveHolds: nil, request: nil)
-            let strategy = Strategy.locked(bed.locks).implementation
-            _ = try await bed.advanceUntilDone { await strategy.claim(claim, in: store) }
+            let claimant = try Claimant(.locked(bed.locks), in: store)
+            _ = try await bed.advanceUntilDone { try await claimant.claim(buckets) }
             #expect(held.withLock { $0 } == [true, true, true])
         }
     }

@@ -19,14 +19,14 @@ struct ObserverTests {
     }
 
     private func service(
-        _ store: any ReservationStore, _ strategy: ReservationStrategy, _ handler: InMemoryLogHandler = .init()
+        _ store: any ReservationStore, _ strategy: Strategy, _ handler: InMemoryLogHandler = .init()
     ) throws -> ReservationService {
         let logger = Logger(label: "test") { _ in
             var handler = handler
             handler.logLevel = .trace
             return handler
         }
-        return try ReservationService(store: store, configuration: .with(Strategy(strategy)), logger: logger)
+        return try ReservationService(store: store, configuration: .with(strategy), logger: logger)
     }
 
     /// A strategy that always returns the same result.
@@ -48,7 +48,7 @@ struct ObserverTests {
         stale.fellBack = true
         let fixed = Fixed(name: "observed", result: stale)
         try await withMetricsFactory(metrics) {
-            let observed = try service(store, fixed)
+            let observed = try service(store, Strategy(fixed))
             await #expect(throws: ReservationError.self) { try await observed.reserve([Line(shirt)], for: "ann") }
         }
         let busy = [("operation", "reserve"), ("outcome", "busy"), ("strategy", "observed")]
@@ -68,7 +68,7 @@ struct ObserverTests {
             let store = InMemoryReservationStore()
             try await store.stockShirts()
             let handler = InMemoryLogHandler()
-            let service = try service(store, Strategy.locked(bed.locks).implementation, handler)
+            let service = try service(store, .locked(bed.locks), handler)
             let lease = try await bed.makeClient().acquire("rsv:shirt")
             for buyer in ["ann", "bob"] {
                 let code = try await bed.advanceUntilDone {
@@ -87,7 +87,7 @@ struct ObserverTests {
     func secrets() async throws {
         let store = InMemoryReservationStore()
         let handler = InMemoryLogHandler()
-        let service = try service(store, AsksInParts(), handler)
+        let service = try service(store, Strategy(AsksInParts()), handler)
         try await service.restock(shirt, by: 2, actor: "secret-actor", key: "secret-key")
         let plain = try ReservationService(
             store: store,

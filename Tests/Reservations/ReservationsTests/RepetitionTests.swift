@@ -10,14 +10,13 @@ struct RepetitionTests {
     private let cart = [Line(.counted("shirt"))]
 
     @Test("A repeated request through a wrapped store returns its hold while Redis is down", arguments: [false, true])
-    func outage(wrapsStrategy: Bool) async throws {
+    func outage(isCustom: Bool) async throws {
         try await LockTestBed.with { bed in
             let store = ScriptedStore { _, _, _ in nil }
             try await store.stockShirts()
             let hold = try await ReservationService(store: store).reserve(cart, for: "ann", key: "click")
             bed.nodes[0].inject(.unreachable)
-            let locked = Strategy.locked(bed.locks)
-            let strategy = wrapsStrategy ? Strategy(Wrapper(inner: locked.implementation)) : locked
+            let strategy = isCustom ? Strategy(WithoutRedis()) : .locked(bed.locks)
             let service = try ReservationService(store: store, configuration: .with(strategy))
             #expect(
                 try await bed.advanceUntilDone { try await service.reserve(cart, for: "ann", key: "click") } == hold)
@@ -59,12 +58,11 @@ struct RepetitionTests {
         }
     }
 
-    private struct Wrapper: ReservationStrategy {
-        let name = "wrapper"
-        let inner: any ReservationStrategy
+    private struct WithoutRedis: ReservationStrategy {
+        let name = "without-redis"
 
         func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-            await inner.claim(claim, in: store)
+            StrategyResult(.failure(StoreError(.unavailable, "Redis does not respond.")), attempts: 0)
         }
     }
 }

@@ -26,6 +26,31 @@ func shirtClaim(_ quantity: Int = 1, by holder: String = "ann") -> Claim {
         ttl: .seconds(60), totalHold: .seconds(600), maximumLiveHolds: nil, request: nil)
 }
 
+/// Reserves through a service, and returns what the service's observer was told about the claim.
+struct Claimant: Sendable {
+    private final class Observer: ReservationObserver {
+        let results = Mutex<[String: StrategyResult]>([:])
+
+        func didClaim(_ claim: Claim, result: StrategyResult, duration: Duration) {
+            results.withLock { $0[claim.holder] = result }
+        }
+    }
+
+    private let observer = Observer()
+    private let service: ReservationService
+
+    init(_ strategy: Strategy, in store: any ReservationStore) throws {
+        var configuration = ReservationService.Configuration.with(strategy)
+        configuration.observer = observer
+        service = try ReservationService(store: store, configuration: configuration)
+    }
+
+    func claim(_ buckets: [Bucket] = [.counted("shirt")], by holder: String = "ann") async throws -> StrategyResult {
+        _ = try? await service.reserve(buckets.map { Line($0) }, for: holder)
+        return try #require(observer.results.withLock { $0.removeValue(forKey: holder) })
+    }
+}
+
 extension ReservationStore {
     func stockShirts(_ quantity: Int = 5) async throws {
         _ = try await restock(StockChange(bucket: .counted("shirt"), delta: quantity, actor: "stock"))
@@ -40,7 +65,7 @@ struct StrategyTests {
     func optimisticIsBounded(attempts: Int) async throws {
         let store = ScriptedStore { _, _, _ in .success(.versionConflict) }
         try await store.stockShirts()
-        let result = await Strategy.optimistic(attempts: attempts).implementation.claim(shirtClaim(), in: store)
+        let result = try await Claimant(Strategy.optimistic(attempts: attempts), in: store).claim()
         #expect(result.attempts == attempts)
         #expect(store.asked.value == attempts)
         guard case .failure(let error) = result.outcome else { return #expect(Bool(false), "\(result.outcome)") }
@@ -52,7 +77,7 @@ struct StrategyTests {
     func optimisticReadsAgain() async throws {
         let memory = ScriptedStore { number, _, rule in number < 3 ? .success(.versionConflict) : nil }
         try await memory.stockShirts()
-        let result = await Strategy.optimistic().implementation.claim(shirtClaim(), in: memory)
+        let result = try await Claimant(Strategy.optimistic(), in: memory).claim()
         #expect(result.attempts == 3)
         #expect(try result.outcome.get().reservation?.state == .held)
     }
@@ -62,7 +87,7 @@ struct StrategyTests {
         arguments: [(-5, 1), (0, 1), (3, 3)])
     func optimisticBounds(asked: Int, kept: Int) async throws {
         let store = ScriptedStore { _, _, _ in .success(.versionConflict) }
-        let result = await Strategy.optimistic(attempts: asked).implementation.claim(shirtClaim(), in: store)
+        let result = try await Claimant(Strategy.optimistic(attempts: asked), in: store).claim()
         #expect(result.attempts == kept)
     }
 
@@ -70,20 +95,18 @@ struct StrategyTests {
     func otherFailures() async throws {
         let store = ScriptedStore { _, _, _ in .failure(StoreError(.failed, "No.")) }
         for strategy in [Strategy.atomic, .optimistic(), .pessimistic()] {
-            let result = await strategy.implementation.claim(shirtClaim(), in: store)
+            let result = try await Claimant(strategy, in: store).claim()
             #expect(result.attempts == 1)
         }
     }
 
     @Test(
-        "A claim is tried three times on a busy database, but is not retried after an unknown effect",
-        arguments: [
-            (StoreError.Effect.none, 3), (.unknown, 1),
-        ])
+        "A claim is tried three times on a busy database, and five times after an unknown effect",
+        arguments: [(StoreError.Effect.none, 3), (.unknown, 5)])
     func rowRetries(effect: StoreError.Effect, attempts: Int) async throws {
         for strategy in [Strategy.atomic, .pessimistic()] {
             let store = ScriptedStore { _, _, _ in .failure(StoreError(.busy, "A deadlock.", effect: effect)) }
-            let result = await strategy.implementation.claim(shirtClaim(), in: store)
+            let result = try await Claimant(strategy, in: store).claim()
             #expect(result.attempts == attempts)
             #expect(throws: StoreError.self) { try result.outcome.get() }
         }
@@ -99,7 +122,7 @@ struct StrategyTests {
         try await store.stockShirts()
         try await withRig(MemoryHarness(), strategy) { rig in
             #expect(rig.strategy.name == strategy.rawValue)
-            let result = await rig.strategy.implementation.claim(shirtClaim(), in: store)
+            let result = try await Claimant(rig.strategy, in: store).claim()
             let outcome = try result.outcome.get()
             #expect(outcome.reservation != nil)
         }
@@ -113,9 +136,9 @@ struct StrategyTests {
             try await store.stockShirts()
             let task = Task {
                 withUnsafeCurrentTask { $0?.cancel() }
-                return await rig.strategy.implementation.claim(shirtClaim(), in: store)
+                return try await Claimant(rig.strategy, in: store).claim()
             }
-            let result = await task.value
+            let result = try await task.value
             guard case .failure(let error) = result.outcome else { return #expect(Bool(false), "\(result.outcome)") }
             #expect(error.code == .cancelled)
             #expect(result.attempts <= 1)

@@ -88,7 +88,7 @@ struct QueueClient: Sendable {
             guard Task.isCancelled, ticket.line.board.observers(of: ticket.name) == 0 else { throw error.keepingPlace }
             return try await stopWaiting(ticket, because: error)
         }
-        throw .busy(attempts: 1, strategy: QueuedStrategy.name)
+        throw .busy(attempts: 1, strategy: Strategy.queuedName)
     }
 
     /// Gives up the place of a cancelled caller. If the request was decided before that, returns its reservation.
@@ -213,8 +213,8 @@ struct QueueClient: Sendable {
             case .decided(let outcome):
                 return .success(
                     try await reserver.reservation(
-                        from: outcome, seats: seats, strategy: QueuedStrategy.name, attempts: 1))
-            case .waiting: throw .busy(attempts: 1, strategy: QueuedStrategy.name)
+                        from: outcome, seats: seats, strategy: Strategy.queuedName, attempts: 1))
+            case .waiting: throw .busy(attempts: 1, strategy: Strategy.queuedName)
             case .withdrawn: throw .withdrawn
             case .skipped: throw .turnMissed
             case .failed:

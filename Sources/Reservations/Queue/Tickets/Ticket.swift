@@ -83,7 +83,7 @@ public struct Ticket: Sendable {
     public func reservation() async throws(ReservationError) -> Reservation {
         let news = line.board.observe(name, partition: partition, number: number, wanted: wanted, isNew: false)
         if let reservation = try await decision(on: news) { return reservation }
-        throw .busy(attempts: 1, strategy: QueuedStrategy.name)
+        throw .busy(attempts: 1, strategy: Strategy.queuedName)
     }
 
     /// - Returns: `nil` if the caller's time limit passed before the decision.

@@ -34,31 +34,4 @@ struct SameAnswerTests {
             #expect(withdrawal?.code == refusal)
         }
     }
-
-    private struct Wrapper: ReservationStrategy {
-        let name = "wrapper"
-        let inner: any ReservationStrategy
-
-        func claim(_ claim: Claim, in store: any ReservationStore) async -> StrategyResult {
-            await inner.claim(claim, in: store)
-        }
-    }
-
-    @Test("A withdrawn request is reported as cancelled, even through a strategy that wraps the line")
-    func wrapped() async throws {
-        let gate = Gate()
-        defer { gate.open() }
-        try await withQueueRig(store: ProbedQueueStore(InMemoryReservationStore(), closedBy: gate)) { rig, _ in
-            defer { gate.open() }
-            try await rig.store.stock(seats[0], 1)
-            var configuration = ReservationService.Configuration()
-            configuration.strategy = Strategy(Wrapper(inner: Strategy.queued(rig.line).implementation))
-            let service = try ReservationService(store: rig.store, configuration: configuration)
-            let buyer = Task { try await service.reserve([Line(seats[0])], for: "ann", key: "k") }
-            try await waitUntil("Ann waits") { rig.line.board.observers(of: RequestName(caller: "ann", key: "k")) == 1 }
-            #expect(try await rig.service.withdraw("k", for: "ann") == nil)
-            gate.open()
-            #expect(await #expect(throws: ReservationError.self) { try await buyer.value }?.code == .cancelled)
-        }
-    }
 }

@@ -32,7 +32,8 @@ final class Connector: LinkDelegate {
     private var owner: (any ConnectorOwner)?
 
     private var state = State.idle
-    private var backOff: BackOff
+    private let backOff: BackOff
+    private var failures: Int = 0
     private var timer: TimerID?
     private var attemptDeadline = Instant.now
     /// How many handshakes have succeeded.
@@ -56,7 +57,7 @@ final class Connector: LinkDelegate {
         self.reactor = reactor
         hosts = HostLookup(lookup: lookup, reactor: reactor)
         endpoints = configuration.endpoints ?? FixedEndpoint(url)
-        backOff = BackOff(base: configuration.backOffBase, ceiling: configuration.backOffCeiling)
+        backOff = BackOff(first: configuration.backOffBase, ceiling: configuration.backOffCeiling)
     }
 
     // MARK: What the owner asks
@@ -93,7 +94,7 @@ final class Connector: LinkDelegate {
     }
 
     /// A regular reply has come, so the server is healthy: the next failure starts with a short back-off again.
-    func confirmHealthy() { backOff.reset() }
+    func confirmHealthy() { failures = 0 }
 
     /// Gives up the ready connection, and replaces it if it is wanted.
     func replace(because error: RedisError) {
@@ -104,7 +105,7 @@ final class Connector: LinkDelegate {
     }
 
     func reconnect(because error: RedisError) {
-        backOff.reset()
+        failures = 0
         switch state {
         case .ready: replace(because: error)
         case .resolving, .connecting, .checking, .backingOff:
@@ -293,7 +294,8 @@ final class Connector: LinkDelegate {
         }
         lastFailure = error
         var generator = SystemRandomNumberGenerator()
-        let until = reactor.now + backOff.next(using: &generator)
+        failures += 1
+        let until = reactor.now + backOff.delay(failures: failures, using: &generator)
         state = .backingOff
         timer = reactor.schedule(at: until) { self.backOffIsOver() }
         setHealth(.backingOff(until: until, error))
@@ -334,7 +336,7 @@ final class Connector: LinkDelegate {
     }
 
     private func lose(_ error: RedisError) {
-        if case .ready(_, let since) = state, reactor.now - since > configuration.backOffCeiling { backOff.reset() }
+        if case .ready(_, let since) = state, reactor.now - since > configuration.backOffCeiling { failures = 0 }
         let error: RedisError = recording(error)
         // Back off even if nobody needs a connection now: after a server has dropped us, the next attempt must wait.
         enterBackOff(after: error)

@@ -1,4 +1,5 @@
 import Metrics
+import Reactor
 
 extension RedisLocks {
     /// Returns a lock as a value with its own settings, without acquiring it.
@@ -128,7 +129,7 @@ extension RedisLocks {
                     if stale.passesThroughCall(with: token) { throw stale }
                     stale.lastAttemptToken = token
                     Counter(label: "reservations_stale_fences_total").increment()
-                    guard attempt < attempts, await RetryDelay().wait(after: attempt) else { throw stale }
+                    guard attempt < attempts, await BackOff.calls.wait(failures: attempt) else { throw stale }
                 }
                 attempt += 1
             }

@@ -44,7 +44,7 @@ package final class BatchLocks: Sendable {
                 // A refusal behind another task of this process says nothing about the nodes.
                 if !error.isRetryable || error.code == .waitTimedOut && !error.nodes.isEmpty { return }
             }
-            try? await client.clock.sleep(for: BackOff.ceiling)
+            try? await client.clock.sleep(for: BackOff.nodes.ceiling)
         }
     }
 

@@ -94,7 +94,7 @@ final class AttemptDriver {
         case .wait: break
         case .askAgain: sendAgain()
         case .askLater(let failures, let limit):
-            let delay = BackOff.delay(failures: failures, hint: nil, using: &context.generator)
+            let delay = BackOff.nodes.delay(failures: failures, using: &context.generator)
             context.reset(&timer, to: min(now + delay, limit), sendAgain)
         case .granted(let top, let deadline):
             context.tokens.granted(after: now - round.sent)

@@ -75,7 +75,7 @@ final class HandleDriver {
         case .reply(let reply): call.round.answered(by: node, hasLease: reply == .released(1))
         case .failure(let failure):
             guard call.round.failed(at: node, with: failure, isWaitOver: context.now >= call.end) else { return }
-            let delay: Duration = BackOff.delay(failures: failures, hint: nil, using: &context.generator)
+            let delay: Duration = BackOff.nodes.delay(failures: failures, using: &context.generator)
             context.reset(&call.timers[node], to: min(context.now + delay, call.end)) {
                 self.ask(node, for: call, failures: failures)
             }

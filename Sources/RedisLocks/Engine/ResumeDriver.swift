@@ -82,7 +82,7 @@ final class ResumeDriver {
         let end: Instant = takeover.request.budgetEnd
         guard context.now < end else { return nil }
         takeover.failures += 1
-        return min(context.now + BackOff.delay(failures: takeover.failures, hint: nil, using: &context.generator), end)
+        return min(context.now + BackOff.nodes.delay(failures: takeover.failures, using: &context.generator), end)
     }
 
     private func error(of takeover: Takeover, after refusal: AcquireRound.Refusal) -> LockError {

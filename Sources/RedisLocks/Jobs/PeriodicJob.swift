@@ -230,7 +230,7 @@ struct PeriodicJob {
                 }
             }
             failures += 1
-            let pause = BackOff.delay(failures: failures, hint: nil, using: &generator)
+            let pause = BackOff.nodes.delay(failures: failures, using: &generator)
             paused += pause
             try? await clock.sleep(for: pause)
         }

@@ -91,7 +91,7 @@ struct LeaseRepair {
     mutating func planRetry(of node: Int, at now: Instant, using generator: inout some RandomNumberGenerator) {
         guard retries < Self.mostRetries else { return }
         contested.append(node)
-        nextRetry = nextRetry ?? now + BackOff.delay(failures: retries + 1, hint: nil, using: &generator)
+        nextRetry = nextRetry ?? now + BackOff.nodes.delay(failures: retries + 1, using: &generator)
     }
 
     /// Returns the nodes whose repair is due again, and counts the retry as sent.

@@ -164,8 +164,8 @@ struct LeaseStateMachine {
             state = .held
             failures += 1
             // Retry more often as the deadline nears, so that nodes that recover in time are also asked in time.
-            let patience = max((deadline - now) / 8, BackOff.shortest)
-            nextRenewal = now + min(BackOff.delay(failures: failures, hint: nil, using: &generator), patience)
+            let patience = max((deadline - now) / 8, BackOff.nodes.shortest)
+            nextRenewal = now + min(BackOff.nodes.delay(failures: failures, using: &generator), patience)
             return [.renewalFailed(round.outcomes, times: failures)]
         case .taken: return lose(.taken)
         case .clockStepped: return lose(.clockStepped)

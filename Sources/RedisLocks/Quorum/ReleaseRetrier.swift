@@ -59,7 +59,7 @@ final class ReleaseRetrier {
         release.failures += 1
         // The server answers again, so it has read all earlier requests.
         if case .refused = failure.outcome { release.end = min(release.end, timers.now + release.ttl) }
-        let next = timers.now + BackOff.delay(failures: release.failures, hint: nil, using: &generator)
+        let next = timers.now + BackOff.nodes.delay(failures: release.failures, using: &generator)
         guard next < release.end else { return false }
         _ = timers.schedule(at: next) { [release] in self.send(release) }
         return true

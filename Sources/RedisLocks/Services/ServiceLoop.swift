@@ -7,6 +7,7 @@ import ServiceLifecycle
 struct ServiceLoop: Sendable {
     /// How long one step waits. It then reports an outage, or reads the wall clock again.
     static let longestWait: Duration = .seconds(30)
+    private static let backOff = BackOff(first: .seconds(1), ceiling: longestWait)
 
     let client: LockClient
     let name: String
@@ -41,13 +42,9 @@ struct ServiceLoop: Sendable {
                 errors.increment()
                 report(error)
                 failures = client.now - start < Self.longestWait ? failures + 1 : 1
-                await pause(for: min(Self.backOff(after: failures), longestPause()))
+                await pause(for: min(Self.backOff.longest(failures: failures), longestPause()))
             }
         }
-    }
-
-    private static func backOff(after failures: Int) -> Duration {
-        min(.seconds(1 << min(failures - 1, 5)), longestWait)
     }
 
     /// Ends early at a graceful shutdown or a cancellation.

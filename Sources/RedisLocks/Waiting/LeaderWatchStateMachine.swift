@@ -1,3 +1,5 @@
+import Reactor
+
 /// One query for the leader under a name. It is answered at once, or when the leader differs from the one that the
 /// caller knows.
 struct LeaderWatchStateMachine {
@@ -108,6 +110,6 @@ struct LeaderWatchStateMachine {
         guard !isOutdated else { return .read }
         let delay = isTracked ? Self.longestSilence : Self.pollInterval
         // Nobody announces that a ticket has expired.
-        return .wait(min(delay, holder.map { $0.remaining + BackOff.shortest } ?? delay))
+        return .wait(min(delay, holder.map { $0.remaining + BackOff.nodes.shortest } ?? delay))
     }
 }

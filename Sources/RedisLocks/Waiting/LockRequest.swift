@@ -6,7 +6,7 @@ package struct LockRequest: Sendable {
     package typealias ID = UInt64
 
     /// Outlasts the back-off of a failed attempt's release, so that the key it left is not mistaken for a holder.
-    private static let waitAfterFailure: Duration = BackOff.ceiling * 2
+    private static let waitAfterFailure: Duration = BackOff.nodes.ceiling * 2
 
     package let id: ID
     var terms: LockTerms

@@ -29,9 +29,12 @@ struct RetryPolicy {
 
     mutating func resetBackOff() { backOffs = 0 }
 
+    /// - Parameter hint: the time until the lock expires, according to the nodes.
     mutating func backOff(hint: Duration?, using generator: inout some RandomNumberGenerator) -> Duration {
         backOffs += 1
-        return BackOff.delay(failures: backOffs, hint: hint, using: &generator)
+        // A longer wait would leave the lock idle. Its key exists until a millisecond past the expiry.
+        let limit: Duration? = hint.map { max($0, .zero) + BackOff.nodes.shortest }
+        return BackOff.nodes.delay(failures: backOffs, limit: limit, using: &generator)
     }
 
     /// The delay when a majority may be free; `nil` for none. With several nodes it is random: waiters that start

@@ -111,7 +111,7 @@ struct TicketStateMachine {
         if ticket.role == .plain, tracker.isKeptOut(by: .held(remaining: nil)) { return leave(.decline) }
         guard now < request.budgetEnd else { return afterBudget(outcomes, at: now, using: &generator) }
         let poll = now + retries.backOff(hint: nil, using: &generator)
-        let repairTime = BackOff.delay(failures: 1, hint: nil, using: &generator)
+        let repairTime = BackOff.nodes.delay(failures: 1, using: &generator)
         if case .contended = diagnosis.refusal {
             state = .queued(poll: poll, repairTime: repairTime)
         } else {

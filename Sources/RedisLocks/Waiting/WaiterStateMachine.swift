@@ -248,7 +248,7 @@ struct WaiterStateMachine {
     }
 
     /// Wakes one millisecond past the expiry, because the key exists until then.
-    private func wakeUp(after expiry: Instant) -> Instant { min(expiry + BackOff.shortest, request.budgetEnd) }
+    private func wakeUp(after expiry: Instant) -> Instant { min(expiry + BackOff.nodes.shortest, request.budgetEnd) }
 
     private mutating func backOff(
         hint: Duration?, at now: Instant, using generator: inout some RandomNumberGenerator

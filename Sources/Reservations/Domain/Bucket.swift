@@ -90,7 +90,7 @@ public struct Bucket: Hashable, Sendable, Codable {
         case .counted: return nil
         case .seat: return Self.flaw(of: label, called: Wording("The seat's label", korean: "좌석 번호"))
         case .night:
-            guard CalendarDate(night) == nil else { return nil }
+            guard CivilDate(night) == nil else { return nil }
             if let flaw = Stay.flaw(ofInterval: night) { return flaw }
             return Wording(
                 "\"\(night.prefix(32))\" is not a valid date. Use the form yyyy-mm-dd, such as 2026-12-24.",
@@ -198,54 +198,6 @@ extension Bucket: Comparable {
             return a.utf8.lexicographicallyPrecedes(b.utf8)
         }
         return left.kind.rawValue < right.kind.rawValue
-    }
-}
-
-/// A day of the Gregorian calendar.
-package struct CalendarDate: Hashable, Sendable {
-    package let year: Int
-    package let month: Int
-    package let day: Int
-
-    /// Reads `yyyy-mm-dd`, and nothing else.
-    package init?(_ text: String) {
-        let bytes = Array(text.utf8)
-        let isDigit = { (byte: UInt8) in (0x30...0x39).contains(byte) }
-        guard bytes.count == 10, bytes[4] == 0x2D, bytes[7] == 0x2D,
-            (bytes[0..<4] + bytes[5..<7] + bytes[8..<10]).allSatisfy(isDigit)
-        else { return nil }
-        let number = { (range: Range<Int>) in bytes[range].reduce(0) { $0 * 10 + Int($1 - 0x30) } }
-        year = number(0..<4)
-        month = number(5..<7)
-        day = number(8..<10)
-        guard year >= 1, (1...12).contains(month), day >= 1, day <= Self.days(in: month, of: year) else { return nil }
-    }
-
-    private init(year: Int, month: Int, day: Int) {
-        self.year = year
-        self.month = month
-        self.day = day
-    }
-
-    package var next: CalendarDate {
-        if day < Self.days(in: month, of: year) { return CalendarDate(year: year, month: month, day: day + 1) }
-        if month < 12 { return CalendarDate(year: year, month: month + 1, day: 1) }
-        return CalendarDate(year: year + 1, month: 1, day: 1)
-    }
-
-    package var text: String {
-        let padded = { (number: Int, width: Int) in
-            String(repeating: "0", count: max(0, width - String(number).count)) + String(number)
-        }
-        return "\(padded(year, 4))-\(padded(month, 2))-\(padded(day, 2))"
-    }
-
-    private static func days(in month: Int, of year: Int) -> Int {
-        switch month {
-        case 4, 6, 9, 11: 30
-        case 2: year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
-        default: 31
-        }
     }
 }
 

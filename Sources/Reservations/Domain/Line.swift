@@ -1,3 +1,5 @@
+import RedisLocks
+
 /// One line of a cart: a bucket and the number of units to reserve from it.
 ///
 /// ```swift
@@ -46,7 +48,7 @@ public struct Line: Hashable, Sendable, Codable {
     /// - Returns: The lines in the order of their dates. The list is cut off after 1,001 lines, which is more than the
     ///   service accepts under any limits.
     public static func stay(_ item: String, arrival: String, nights: Int, rooms: Int = 1) -> [Line] {
-        guard var date = CalendarDate(arrival) else { return [Line(.night(item, arrival), quantity: rooms)] }
+        guard var date = CivilDate(arrival) else { return [Line(.night(item, arrival), quantity: rooms)] }
         guard nights > 0 else { return [Line(.night(item, arrival), quantity: 0)] }
         var lines: [Line] = []
         for _ in 0..<min(nights, 1_001) {
@@ -75,8 +77,8 @@ public struct Line: Hashable, Sendable, Codable {
     ///   - rooms: The number of rooms for each night. The default is 1.
     /// - Returns: The lines in the order of their dates.
     public static func stay(_ item: String, arrival: String, departure: String, rooms: Int = 1) -> [Line] {
-        guard let first = CalendarDate(arrival) else { return [Line(.night(item, arrival), quantity: rooms)] }
-        guard let last = CalendarDate(departure) else { return [Line(.night(item, departure), quantity: rooms)] }
+        guard let first = CivilDate(arrival) else { return [Line(.night(item, arrival), quantity: rooms)] }
+        guard let last = CivilDate(departure) else { return [Line(.night(item, departure), quantity: rooms)] }
         let nights: [String] =
             Stay(from: first, to: last)?.nights ?? [Stay.interval(arrival: arrival, departure: departure)]
         return nights.map { Line(.night(item, $0), quantity: rooms) }

@@ -1,3 +1,5 @@
+import RedisLocks
+
 /// The nights from an arrival up to a departure.
 struct Stay {
     static let maximumNights: Int = 1_000
@@ -6,8 +8,8 @@ struct Stay {
     let nights: [String]
 
     /// Fails unless the departure is from one to ``maximumNights`` nights after the arrival.
-    init?(from arrival: CalendarDate, to departure: CalendarDate) {
-        let dates: [CalendarDate] = Array(
+    init?(from arrival: CivilDate, to departure: CivilDate) {
+        let dates: [CivilDate] = Array(
             sequence(first: arrival, next: \.next).prefix(Self.maximumNights + 1).prefix { $0 != departure })
         guard (1...Self.maximumNights).contains(dates.count) else { return nil }
         nights = dates.map(\.text)
@@ -16,7 +18,7 @@ struct Stay {
     init(of item: String, arrival: String, departure: String) throws(ReservationError) {
         if let flaw = Bucket.night(item, arrival).flaw { throw .invalid("/arrival", flaw) }
         if let flaw = Bucket.night(item, departure).flaw { throw .invalid("/departure", flaw) }
-        guard let first = CalendarDate(arrival), let last = CalendarDate(departure),
+        guard let first = CivilDate(arrival), let last = CivilDate(departure),
             let stay = Stay(from: first, to: last)
         else { throw .invalid("/departure", Self.flaw(arrival: arrival, departure: departure)) }
         self = stay
@@ -27,7 +29,7 @@ struct Stay {
 
     /// `nil` unless the text is the interval of an impossible stay.
     static func flaw(ofInterval text: String) -> Wording? {
-        let dates: [CalendarDate?] = text.split(separator: "/", maxSplits: 1).map { CalendarDate(String($0)) }
+        let dates: [CivilDate?] = text.split(separator: "/", maxSplits: 1).map { CivilDate(String($0)) }
         guard dates.count == 2, let arrival = dates[0], let departure = dates[1] else { return nil }
         guard Stay(from: arrival, to: departure) == nil else { return nil }
         return flaw(arrival: arrival.text, departure: departure.text)

@@ -146,7 +146,9 @@ public final class WaitingLine: Service, Sendable {
                     throw ReservationError(error, attempts: attempts)
                 }
                 observer.trouble("The lines cannot be prepared yet", error)
-                guard await RetryDelay(longest: .seconds(2)).wait(after: attempts) else { throw CancellationError() }
+                guard await BackOff(first: .milliseconds(10), ceiling: .seconds(2)).wait(failures: attempts) else {
+                    throw CancellationError()
+                }
             }
         }
     }

@@ -46,7 +46,7 @@ final class BestSeatReserver: Sendable {
                     return try await reserver.answer(
                         outcome, to: probe, by: strategy, attempts: attempts + 1, since: start)
                 }
-                guard await RetryDelay().wait(after: round, on: caller.clock) else {
+                guard await BackOff.calls.wait(failures: round, on: caller.clock) else {
                     throw ReservationError(.cancelledBeforeSending, attempts: attempts)
                 }
             case .refused(let error):

@@ -83,11 +83,11 @@ struct Retry {
             case .regroup:
                 continue
             case .backOff(let step):
-                if await RetryDelay().wait(after: step, on: clock) { continue }
+                if await BackOff.calls.wait(failures: step, on: clock) { continue }
                 if wasInDoubt, let error = result.error { return failure(error) }
                 return failure(.cancelledBeforeSending)
             case .expireHolds(let buckets, let step):
-                if let step { _ = await RetryDelay().wait(after: step, on: clock) }
+                if let step { _ = await BackOff.calls.wait(failures: step, on: clock) }
                 await reaper?.reap(buckets)
             case .settle(let end):
                 do {

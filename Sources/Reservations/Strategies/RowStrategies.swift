@@ -1,3 +1,4 @@
+import Reactor
 import RedisLocks
 
 /// Claims wait for their rows in the database, first come, first served.
@@ -42,7 +43,8 @@ final class OptimisticStrategy: BuiltInStrategy {
             let losers = results.indices.filter { results[$0].isConflict }
             // The first two retries have no delay: the conflicts may only come from confirmations, and other claims of
             // this process are waiting.
-            guard !losers.isEmpty, await round < 3 ? true : RetryDelay().wait(after: round - 2, on: batch.clock) else {
+            guard !losers.isEmpty, await round < 3 ? true : BackOff.calls.wait(failures: round - 2, on: batch.clock)
+            else {
                 break
             }
             for (index, result) in zip(losers, await compareAndWrite(batch.keeping(losers))) {

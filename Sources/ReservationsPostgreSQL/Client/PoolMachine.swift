@@ -163,8 +163,8 @@ struct PoolMachine {
         connections[id] = nil
         guard !isClosing else { return finishIfDone() }
         lastFailure = error
-        let ceiling = min(limits.backOffBase * (1 << min(failures, 20)), limits.backOffCeiling)
         failures += 1
+        let ceiling = BackOff(first: limits.backOffBase, ceiling: limits.backOffCeiling).longest(failures: failures)
         let retryAt = now + ceiling * Double.random(in: 0.5...1, using: &generator)
         self.retryAt = retryAt
         // An unreachable server may come back while the calls wait, but one that never accepted the login will keep refusing.

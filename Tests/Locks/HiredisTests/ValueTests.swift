@@ -1,3 +1,4 @@
+import Reactor
 import TestSupport
 import Testing
 
@@ -153,21 +154,19 @@ struct ValueTests {
         #expect(RedisValue.status("OK").array == nil)
     }
 
-    @Test("the back-off doubles up to its ceiling, with full jitter, and starts over when reset")
+    @Test("the back-off doubles up to its ceiling, with full jitter")
     func backOff() {
         var random = SeededGenerator(seed: 7)
-        var backOff = BackOff(base: .milliseconds(50), ceiling: .seconds(2))
+        let backOff = BackOff(first: .milliseconds(50), ceiling: .seconds(2))
         var bound = Duration.milliseconds(50)
         var longest = Duration.zero
-        for _ in 0..<2_000 {
-            let wait = backOff.next(using: &random)
+        for failures in 1...2_000 {
+            let wait = backOff.delay(failures: failures, using: &random)
             #expect(wait >= .zero && wait <= bound)
             longest = max(longest, wait)
             bound = min(bound * 2, .seconds(2))
         }
         #expect(longest > .milliseconds(1_900), "full jitter must produce waits close to the ceiling")
-        backOff.reset()
-        #expect(backOff.next(using: &random) <= .milliseconds(50))
     }
 
     @Test("An invalid configuration is refused with an error that names the setting")

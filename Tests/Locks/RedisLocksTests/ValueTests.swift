@@ -1,3 +1,4 @@
+import Reactor
 import TestSupport
 import Testing
 
@@ -49,17 +50,17 @@ struct ValueTests {
         #expect(!shown.contains(secret) && !dumped.contains(secret))
     }
 
-    @Test("Back-off grows to a second, is never 0, and never waits longer than the lock lasts")
+    @Test("Back-off grows to a second, is never 0, and never waits longer than its limit")
     func backOff() {
         var random = SeededGenerator(seed: 3)
         for failures in 1...20 {
             let ceiling: Duration = min(.milliseconds(50) * (1 << min(failures - 1, 5)), .seconds(1))
             for _ in 0..<200 {
-                let delay = BackOff.delay(failures: failures, hint: nil, using: &random)
+                let delay = BackOff.nodes.delay(failures: failures, using: &random)
                 #expect(delay >= .milliseconds(1) && delay <= ceiling)
-                let hinted = BackOff.delay(failures: failures, hint: .milliseconds(7), using: &random)
+                let hinted = BackOff.nodes.delay(failures: failures, limit: .milliseconds(8), using: &random)
                 #expect(hinted >= .milliseconds(1) && hinted <= .milliseconds(8))
-                let unhinted = BackOff.delay(failures: failures, hint: .zero, using: &random)
+                let unhinted = BackOff.nodes.delay(failures: failures, limit: .zero, using: &random)
                 #expect(unhinted >= .milliseconds(1))
             }
         }

@@ -1,4 +1,5 @@
 import Foundation
+import RedisLocks
 import ReservationStoreConformance
 import Reservations
 import TestSupport
@@ -75,8 +76,8 @@ struct ValueTests {
             ("2026-01-3\u{0661}", false), ("+026-01-01", false), ("-026-01-01", false),
         ])
     func dates(text: String, isDate: Bool) {
-        #expect((CalendarDate(text) != nil) == isDate)
-        if isDate { #expect(CalendarDate(text)?.text == text) }
+        #expect((CivilDate(text) != nil) == isDate)
+        if isDate { #expect(CivilDate(text)?.text == text) }
         #expect((Bucket.night("room", text).flaw == nil) == isDate)
     }
 
@@ -87,12 +88,12 @@ struct ValueTests {
             ("2028-02-29", "2028-03-01"), ("2026-02-28", "2026-03-01"), ("2026-04-30", "2026-05-01"),
         ])
     func nextDay(day: String, next: String) {
-        #expect(CalendarDate(day)?.next.text == next)
+        #expect(CivilDate(day)?.next.text == next)
     }
 
     @Test("400 calendar years have 146,097 days")
     func fourCenturies() {
-        var date = CalendarDate("2000-01-01")
+        var date = CivilDate("2000-01-01")
         var days = 0
         while let day = date, day.year < 2400 {
             date = day.next

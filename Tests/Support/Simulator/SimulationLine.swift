@@ -1,4 +1,5 @@
 import HistoryChecking
+import Reactor
 import RedisLocks
 
 /// Tasks of all modes queue for one name, with no faults except those that each step injects itself.
@@ -22,7 +23,9 @@ final class SimulationLine {
     private var isAlone: Bool { world.servers.count == 1 }
     /// The time within which a task must get the name if there is room. A herd may need any back-off, and several nodes
     /// need the first one.
-    private var patience: Int64 { isHerd ? 2 * Self.second : 3 * moment + (isAlone ? 0 : BackOff.first.nanoseconds) }
+    private var patience: Int64 {
+        isHerd ? 2 * Self.second : 3 * moment + (isAlone ? 0 : BackOff.nodes.first.nanoseconds)
+    }
 
     init?(world: Simulation) {
         clients = world.clients.filter { !$0.plan.isRaw && !$0.isDead }

@@ -1,12 +1,12 @@
 /// A day of the Gregorian calendar, in no time zone.
-struct CivilDate {
+package struct CivilDate: Hashable, Sendable {
     static let seconds: Int64 = 86_400
 
     /// The number of days since 1 January 1970.
     let number: Int64
-    let year: Int64
-    let month: Int
-    let day: Int
+    package let year: Int64
+    package let month: Int
+    package let day: Int
 
     init(number: Int64) {
         // The estimate may be late by a year.
@@ -18,6 +18,18 @@ struct CivilDate {
         self.month = month
         day = Int(number - Self.number(ofYear: year, month: month)) + 1
     }
+
+    /// Fails if the calendar has no such day.
+    package init?(year: Int64, month: Int, day: Int) {
+        guard (1...12).contains(month) else { return nil }
+        number = Self.number(ofYear: year, month: month) + Int64(day - 1)
+        self.year = year
+        self.month = month
+        self.day = day
+        guard (1...daysInMonth).contains(day) else { return nil }
+    }
+
+    package var next: CivilDate { CivilDate(number: number + 1) }
 
     /// Sunday is 0.
     var weekday: Int { Int(((number + 4) % 7 + 7) % 7) }

@@ -1,3 +1,4 @@
+import Reactor
 import RedisLocks
 import Synchronization
 
@@ -33,7 +34,7 @@ struct PartitionOwner {
                 if (error as? LockError)?.indicatesOutage == true { line.interruptPresence() }
                 failures = code == .waitTimedOut ? 0 : failures + 1
                 line.observer.ownershipEnded(partition, error, wasOwner: isOwner.load(ordering: .relaxed))
-                _ = await RetryDelay(shortest: .milliseconds(50), longest: .seconds(2)).wait(after: failures)
+                _ = await BackOff(first: .milliseconds(100), ceiling: .seconds(2)).wait(failures: failures)
             }
         }
     }
@@ -117,7 +118,7 @@ struct PartitionOwner {
         // Callers may have been unable to show their presence.
         ownership.listeningSince = line.now()
         line.observer.trouble(sentence, error)
-        guard await RetryDelay(shortest: .milliseconds(20), longest: .seconds(1)).wait(after: ownership.failures) else {
+        guard await BackOff(first: .milliseconds(40), ceiling: .seconds(1)).wait(failures: ownership.failures) else {
             throw CancellationError()
         }
     }
@@ -289,14 +290,14 @@ struct PartitionOwner {
                     isFinal = line.now() >= last
                     // If no hold could be expired here, the sweeper is ending them, and their units are free once it
                     // commits.
-                    if try await !expire(buckets), !isFinal { _ = await RetryDelay().wait(after: looks) }
+                    if try await !expire(buckets), !isFinal { _ = await BackOff.calls.wait(failures: looks) }
                 }
             } catch {
                 let next = try Self.afterFailure(batch, error, line.observer)
                 // Wait, so that a short failure of the store is not taken for a faulty request.
                 guard
-                    await RetryDelay(shortest: .milliseconds(5), longest: .milliseconds(100)).wait(
-                        after: batch.failures + 1)
+                    await BackOff(first: .milliseconds(10), ceiling: .milliseconds(100)).wait(
+                        failures: batch.failures + 1)
                 else { throw StoreError(.cancelled, "The task was cancelled before the batch was tried again.") }
                 return .split(next)
             }

@@ -82,39 +82,15 @@ struct ServerDelta: Sendable, Equatable {
     var hasCommandsOfLocks: Bool { sent(["evalsha", "eval", "set", "del", Self.registration]) > 0 }
 
     /// Returns the number of commands that were sent over the network. INFO also counts the calls inside scripts, so
-    /// only the contender's own verbs are counted here, which no lock script calls. ``groups`` handles the verbs of an
-    /// acquire without a script.
+    /// only the contender's own verbs are counted here, which no lock script calls.
     ///
     /// `CLIENT CACHING` counts twice. A waiter always sends it with a `PTTL`, which cannot be counted directly because
     /// the acquire script calls `PTTL` too.
     func sent(_ verbs: Set<String>) -> Int {
         calls.reduce(0) { sum, command in
             guard verbs.contains(command.key) else { return sum }
-            return switch command.key {
-            case Self.registration: sum + 2 * command.value
-            case let verb where isShared(verb, verbs): sum + min(groups, command.value)
-            default: sum + command.value
-            }
+            return sum + (command.key == Self.registration ? 2 : 1) * command.value
         }
-    }
-
-    /// Some commits acquire a free name with these commands instead of a script, and `--against` may name such a
-    /// commit.
-    static let plainAcquire: Set<String> = ["set", "xadd", "zadd", "pexpiretime"]
-
-    /// Whether the contender may send this verb directly, along with `SET`, while its scripts also call it.
-    private func isShared(_ verb: String, _ verbs: Set<String>) -> Bool {
-        Self.plainAcquire.contains(verb) && verbs.isSuperset(of: Self.plainAcquire)
-    }
-
-    /// The number of acquires by plain commands: `SET` and `XADD`, or `SET`, `ZADD` and `PEXPIRETIME`.
-    ///
-    /// Among the scripts, each release calls `DEL`, and each refused acquire calls `PTTL`. The remaining scripts are
-    /// granted acquires, which call `SET`.
-    private var groups: Int {
-        let refused = calls["pttl", default: 0] - calls[Self.registration, default: 0]
-        let granted = calls["evalsha", default: 0] - calls["del", default: 0] - refused
-        return max(0, calls["set", default: 0] - max(0, granted))
     }
 
     /// The command that a client sends in order to be notified when a name becomes free.
@@ -122,11 +98,6 @@ struct ServerDelta: Sendable, Equatable {
 
     /// Returns the server's time in these commands. A script's time includes the commands that it calls.
     func microseconds(_ verbs: Set<String>) -> Int {
-        microseconds.reduce(0) { sum, command in
-            guard verbs.contains(command.key) else { return sum }
-            let calls = calls[command.key, default: 0]
-            let isShared = isShared(command.key, verbs)
-            return sum + (isShared && calls > 0 ? command.value * min(groups, calls) / calls : command.value)
-        }
+        microseconds.filter { verbs.contains($0.key) }.values.reduce(0, +)
     }
 }

@@ -18,7 +18,7 @@ import Testing
                 let (json, markdown) = ("\(folder)/gone/run.json", "\(folder)/run.md")
                 try FileManager.default.createDirectory(atPath: "\(folder)/gone", withIntermediateDirectories: true)
                 let command = try BenchCommand.parse([
-                    "--node", node, "--only", "a", "--rounds", "1", "--seconds", "0.05", "--json", json,
+                    "--node", node, "--only", "one-task", "--rounds", "1", "--seconds", "0.05", "--json", json,
                     "--markdown", markdown,
                 ])
                 try FileManager.default.removeItem(atPath: "\(folder)/gone")

@@ -7,7 +7,7 @@ import Testing
         try await RedisTestServer.with { server in
             try await withTemporaryDirectory { folder in
                 let program = try SupervisedProcess.sibling("redis-locks-bench")
-                let round = ["--only", "hold", "--seconds", "300", "--node", server.url]
+                let round = ["--only", "contention", "--seconds", "300", "--node", server.url]
                 let harness = try SupervisedProcess("/usr/bin/env", ["TMPDIR=\(folder)", program] + round)
                 defer { harness.close() }
                 // The warm-up gives each contender 0.2 s of 2 ms holds, so 1,000 releases mean that it is over.

@@ -31,7 +31,7 @@ import Testing
     @Test func `the fields that every released line had are still there`() throws {
         let fields = try #require(
             try JSONSerialization.jsonObject(with: Data(try Self.row.json().utf8)) as? [String: Any])
-        let ranges = ["ops_per_s", "ratio_to_raw", "ratio_to_majority", "ratio_to_plain"]
+        let ranges = ["ops_per_s", "ratio_to_raw", "ratio_to_plain"]
         let others = """
             workload impl nodes workers unit pinned quick rounds p50_us p99_us p999_us commands_per_op reads_per_op \
             client_cpu_us_per_op server_us_per_op server_cpu_us_per_op server_us_per_acquire server_us_per_release \

@@ -72,17 +72,6 @@ import Testing
         #expect(delta.sent(["set"]) == 12)
     }
 
-    @Test func `another commit's direct commands are counted, but not the calls inside its scripts`() {
-        let theirs = RunOptions().verbs(ofBuild: 1, ours: ["evalsha"])
-        var delta = ServerDelta()
-        delta.calls = ["evalsha": 200, "set": 100, "xadd": 100, "del": 100]
-        #expect(delta.sent(theirs) == 200)
-        delta.calls = ["evalsha": 100, "set": 100, "xadd": 100, "del": 100]
-        #expect(delta.sent(theirs) == 300)
-        delta.calls = ["evalsha": 100, "set": 100, "zadd": 100, "pexpiretime": 100, "del": 100]
-        #expect(delta.sent(theirs) == 400)
-    }
-
     @Test func `a server's processor time is that of user and system, and not that of its children`() {
         let before = ServerStats(info: "used_cpu_sys:1.5\r\nused_cpu_user:2.0\r\nused_cpu_sys_children:7.0\r\n")
         let after = ServerStats(info: "used_cpu_sys:2.0\r\nused_cpu_user:2.25\r\nused_cpu_sys_children:9.0\r\n")

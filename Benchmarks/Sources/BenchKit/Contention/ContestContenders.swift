@@ -80,7 +80,7 @@ extension Context {
             contests.append(
                 try await ProcessContest(
                     "\(build.name), \(situation)", own, on: servers, programs: [build.program],
-                    verbs: options.verbs(ofBuild: index, ours: verbs)))
+                    verbs: verbs))
         }
         return contests
     }

@@ -44,7 +44,7 @@ struct ShopWorkload {
         guard !context.options.clients.isEmpty else {
             throw BenchmarkError("The workload shop needs its client built; use it through scripts/bench.")
         }
-        return try await ShopWorkload(name: "shop", context: context).run(ordinary + withVerdicts)
+        return try await ShopWorkload(name: "shop", context: context).run(ordinary)
     }
 
     private static let ordinary: [Situation] =
@@ -63,12 +63,10 @@ struct ShopWorkload {
             Situation(
                 title: "only for the one item, pooler, 16 processes", buyers: 512, items: 1, processes: 16,
                 options: ["bystander", "by-item"], strategies: ["locked"], store: .pooled),
+            carts("applyPayment, 4 processes", processes: 4, options: ["pay"], strategies: ["atomic"]),
+            carts(
+                "with a consumer, 4 processes", processes: 4, options: ["confirm", "consume"], strategies: ["atomic"]),
         ]
-
-    private static let withVerdicts: [Situation] = [
-        carts("applyPayment, 4 processes", processes: 4, options: ["pay"], strategies: ["atomic"]),
-        carts("with a consumer, 4 processes", processes: 4, options: ["confirm", "consume"], strategies: ["atomic"]),
-    ]
 
     private static let compared: [Situation] = [
         Situation(

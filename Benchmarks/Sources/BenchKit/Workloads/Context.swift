@@ -16,12 +16,6 @@ struct RunOptions: Sendable, Equatable {
 
     var isComparison: Bool { builds.count > 1 }
 
-    /// Returns the commands that a build may send. Only our library is captured, and that of another commit may acquire
-    /// without a script.
-    func verbs(ofBuild index: Int, ours: Set<String>) -> Set<String> {
-        index == 0 ? ours : ours.union(ServerDelta.plainAcquire)
-    }
-
     static let quick = RunOptions(rounds: 2, seconds: 0.3, isQuick: true)
 }
 

@@ -72,9 +72,10 @@ struct LockWorkload: Sendable {
         }
         // Both builds run the same program in a child process, so that only the library differs.
         var result: [any Contender] = []
-        for (index, build) in context.options.builds.enumerated() {
-            let verbs = context.options.verbs(ofBuild: index, ours: library.contestVerbs)
-            result.append(try await BuildContender(build, prefix: prefix, workers: workers, on: servers, verbs: verbs))
+        for build in context.options.builds {
+            result.append(
+                try await BuildContender(
+                    build, prefix: prefix, workers: workers, on: servers, verbs: library.contestVerbs))
         }
         return result
     }

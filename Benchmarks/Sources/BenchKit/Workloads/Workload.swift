@@ -1,6 +1,6 @@
 /// Something that can be measured.
 struct Workload: Sendable {
-    var name: String
+    let name: String
     let title: String
     /// The number of servers that it needs. With fewer, it skips the parts that it cannot run.
     let nodes: Int

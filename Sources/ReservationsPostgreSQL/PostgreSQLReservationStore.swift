@@ -224,9 +224,9 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// - Throws: `StoreError.Code.busy` if other transactions are still in the way after
     ///   ``Configuration/migrationTimeout``. The message names them, and nothing has been changed.
     ///   `StoreError.Code.misconfigured` if the login is refused, if a right is missing, if the schema's owner has yet to
-    ///   migrate it, if a new schema's database is
-    ///   not in UTF8, if this library cannot use the version of the server or of the schema, if a sequence is behind its table, or if row-level
-    ///   security hides a table. `StoreError.Code.unavailable` if the server is unreachable.
+    ///   migrate it, if a new schema's database is not in UTF8, if this library cannot use the version of the server or of
+    ///   the schema, if a sequence is behind its table, or if row-level security hides a table.
+    ///   `StoreError.Code.unavailable` if the server is unreachable.
     public func migrate() async throws(StoreError) { try await migrate(isExplicit: false) }
 
     /// An explicit migration also adopts a schema without rows. It is for the example service.

@@ -77,7 +77,7 @@ extension StoreError {
 }
 
 extension DatabaseError {
-    /// Whether a column or an index is missing. SQLite words the first differently for `INSERT`.
+    /// Whether a column or an index is missing. SQLite has another message for a missing column in an `INSERT`.
     fileprivate var isOfAnotherVersion: Bool {
         ["no such column", "has no column named", "no such index"].contains { message?.contains($0) == true }
     }

@@ -148,7 +148,7 @@ public struct LockStatus: Sendable, Hashable {
     public let lastRun: Run?
     /// The last run under this name that actually started, even if it then failed.
     ///
-    /// It is `nil` if the stored record of the last run has no attempt.
+    /// It is `nil` if no start has been recorded since ``lastRun`` was.
     public internal(set) var lastAttempt: RunAttempt?
     /// Whether so many nodes refused to show the lock that no majority could be read.
     ///

@@ -274,8 +274,8 @@ extension RedisLocks {
     ///
     /// A ``StaleFence`` means that this process was paused until its lease had expired, or that the lock servers have
     /// lost their data. The method counts it in the metric `reservations_stale_fences_total`, acquires the lock again,
-    /// and runs `body` from the beginning, **including its other effects**, such as a payout. It never bypasses the fence. If the error has ``StaleFence/seen``, the
-    /// method passes that token to the servers, so that their next token is greater.
+    /// and runs `body` from the beginning, **including its other effects**, such as a payout. It never bypasses the fence.
+    /// If the error has ``StaleFence/seen``, the method passes that token to the servers, so that their next token is greater.
     ///
     /// Once `body` has returned, the method returns its result even if the lease was lost in the meantime, because your
     /// store has checked the token. So `LockError.Code.leaseLost` always means that `body` has thrown, either because

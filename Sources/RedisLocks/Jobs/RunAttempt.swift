@@ -49,8 +49,8 @@ extension RunAttempt {
             holderName: words[4].isEmpty ? nil : words[4])
     }
 
-    /// Returns the latest attempt that any node has. A stored run may have no attempt, so one from before `run` is
-    /// outdated.
+    /// Returns the latest attempt that any node has. A run can be stored without its attempt, which leaves the attempt
+    /// of an earlier occurrence behind. That one is ignored.
     static func latest(of attempts: [RunAttempt], since run: LockStatus.Run?) -> RunAttempt? {
         attempts.filter { $0.occurrence >= run?.occurrence ?? 0 }.max {
             ($0.started, $0.result == .unfinished ? 0 : 1) < ($1.started, $1.result == .unfinished ? 0 : 1)

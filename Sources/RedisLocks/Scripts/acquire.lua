@@ -82,7 +82,7 @@ local status = 1
 if T >= 9007199254740991 then return redis.error_reply('EXHAUSTED fencing tokens') end
 if T > 0 then
   -- A lane keeps the last token that was accepted for its names, and accepts only greater ones. The lanes are the members of a sorted
-  -- set, named after the server process: clients propose by a bare ZADD XX, and must find none before it votes.
+  -- set, named after the server process, because the short path must find none before that process votes.
   -- Each begins at what the process before has kept in it, or a second behind the clock, which the guard has brought past all that was lost.
   -- Those that a client without the guard makes have another name: for the others they are no sign that the process votes.
   local process, last = string.sub(ARGV[6], 1, 16) .. ':', 0

@@ -29,7 +29,7 @@ public struct ReservationEvent: Sendable, Hashable, Codable {
 
     /// The event's number in the feed.
     ///
-    /// Later events have greater numbers, but the numbers have gaps. To continue after this event, prefer ``bookmark``.
+    /// Later events have greater numbers, but the numbers have gaps. To continue after this event, pass ``bookmark``.
     public let cursor: Int64
     /// What happened to the reservation.
     public let kind: Kind

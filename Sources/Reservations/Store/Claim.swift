@@ -137,13 +137,11 @@ public struct Shortage: Sendable, Hashable {
     public let asOf: Date
     /// The reason why the item's terms refuse the claim, or `nil` if the stock is too low.
     ///
-    /// If it is set, ``state`` shows only the units that this holder could still get. A program that does not know
-    /// about terms then still reports a correct number.
+    /// If it is set, ``state`` shows only the units that this holder could still get.
     public var restriction: ItemRestriction?
     /// The time at which the item's sale opens if it has not opened yet, and otherwise `nil`.
     ///
-    /// It is set together with ``ItemRestriction/closed``. A sale that has not opened has no restriction of its own,
-    /// because the stored form of a refusal has none.
+    /// It is set together with ``ItemRestriction/closed``, because stored refusals know only two kinds of restriction.
     public var opensAt: Date?
 
     /// Creates a shortage that is caused by low stock.

@@ -211,7 +211,6 @@ extension ReservationStore {
     }
 }
 
-// The protocol itself cannot inherit `Service`: conditional conformances in users' code would stop compiling.
 extension ReservationStore where Self: Service {
     /// Waits until the service group shuts down or the task is cancelled, and then calls ``close()``.
     ///

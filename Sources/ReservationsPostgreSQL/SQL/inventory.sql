@@ -38,7 +38,7 @@ $$;
 
 -- Returns the first line that violates its item's terms, in the format of `shortages`, or NULL if there is none. The
 -- caller has locked the holder. A negative quantity stands for units that the holder gives up in the same change.
--- p_granted is ignored, and remains only because a released function must keep its parameters.
+-- p_granted is ignored, and remains only because a stored function with other parameters would be a second one.
 CREATE OR REPLACE FUNCTION restriction(
     p_holder text, p_buckets bigint[], p_quantities bigint[], p_moment timestamptz, p_granted boolean[] DEFAULT NULL
 ) RETURNS text LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$

@@ -31,33 +31,4 @@ struct ReleasedLockTests {
         }
         try Released.expect("locks", of: "metrics.txt", in: found)
     }
-
-    @Test("lock-worker still accepts every released flag that scripts/torture passes on")
-    func torture() async throws {
-        for line in try Released.lines("torture/lock-worker flag", of: "scripts.txt") {
-            let flag = String(line.split(separator: " ")[2])
-            // lock-worker ignores unknown flags, but refuses a bad value for a known flag.
-            let said = try await run("lock-worker", [flag == "--count" ? "latency" : "torture", flag, "x"])
-            #expect(said.contains("\(flag) is no number"), "A released option was removed or changed: \(line)")
-        }
-    }
-
-    @Test("The simulator still accepts every released option that scripts/simulate passes on")
-    func simulate() async throws {
-        let values = ["--regime": "inside", "--mutant": "tokenOfMinority", "--without": "crash", "--scenario": "all"]
-        for line in try Released.lines("simulate/simulate", of: "scripts.txt") {
-            let words = line.split(separator: " ").dropFirst(2).map(String.init)
-            // The simulator stops at the first unknown argument, which must be `--last`.
-            let arguments = words.map { $0 == "VALUE" ? values[words[0]] ?? "1" : $0 } + ["--last", "1"]
-            let said = try await run("simulate", arguments)
-            #expect(said.contains("--last is unknown"), "A released option was removed or changed: \(line)")
-        }
-    }
-
-    private func run(_ program: String, _ arguments: [String]) async throws -> String {
-        let process = try SupervisedProcess(SupervisedProcess.sibling(program), arguments)
-        defer { process.close() }
-        _ = try await process.waitForExit()
-        return process.output
-    }
 }

@@ -24,8 +24,8 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (12, "4f55abc99a4b48b364ef7645ee066e22"),
-                "Update the digest here. Unless only comments have changed, also raise the revision.")
+                (SchemaSource.revision, digests.last) == (12, "0dc3391ec4a851de02d46e154877f75b"),
+                "Update the digest here. If a function has changed or is new, also raise the revision.")
         }
     }
 

@@ -161,7 +161,10 @@ struct PostgreSQLDatabase: Database {
 
     /// Omits parentheses, because a condition that was dumped and restored may have fewer of them.
     func schema() async throws -> [String] {
-        try await dump("--section=pre-data", "--section=post-data").map { $0.filter { $0 != "(" && $0 != ")" } }
+        try await dump("--section=pre-data", "--section=post-data")
+            // A function's comments may change without a new revision.
+            .filter { !$0.drop(while: \.isWhitespace).hasPrefix("--") }
+            .map { $0.filter { $0 != "(" && $0 != ")" } }
     }
 
     func save(to fixture: String) async throws {

@@ -23,7 +23,7 @@ struct RoleTests {
                 "CREATE ROLE shop LOGIN", "GRANT SELECT ON public.clock TO shop",
                 "GRANT USAGE ON SCHEMA reservations TO shop",
                 "GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA reservations TO shop",
-                "REVOKE UPDATE ON ledger FROM shop", "GRANT DELETE ON reservation, request TO shop",
+                "REVOKE UPDATE ON ledger FROM shop", "GRANT DELETE ON request TO shop",
             ] + (mayPublicExecute ? [] : hardening) {
                 _ = try await database.select(sql.replacing("shop", with: "\"\(role)\""))
             }

@@ -43,7 +43,7 @@ struct StoredDataTests {
     func callUnderWay() async throws {
         try await withTemporaryDirectory { folder in
             let database = try await PostgreSQLDatabase(folder: folder)
-            try await database.restore(from: "\(Fixture.home)/postgresql-7")
+            try await database.restore(from: "\(Fixture.home)/postgresql-8")
             var configuration = PostgreSQLReservationStore.Configuration()
             configuration.lockTimeout = .seconds(100)
             configuration.statementTimeout = .seconds(120)
@@ -55,7 +55,7 @@ struct StoredDataTests {
             await #expect(throws: Never.self) {
                 // A step would wait for the confirmation to end. So apply the steps now, and leave only the functions
                 // to the migration.
-                let steps = SchemaSource.steps.dropFirst(2).flatMap(SchemaSource.statements(of:))
+                let steps = SchemaSource.steps.dropFirst(3).flatMap(SchemaSource.statements(of:))
                 let version = Statement("INSERT INTO schema_version VALUES (\(5 + SchemaSource.steps.count), 6)")
                 _ = try await store.client.run(steps + [version], mayCommit: true)
                 let service = try ReservationService(store: store)

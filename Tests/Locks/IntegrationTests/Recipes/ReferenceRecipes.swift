@@ -45,30 +45,22 @@ enum ReferenceRecipes: RecipeContext {
             // end
         },
         Recipe("acquireIfAvailable", waits: .never) {
-            // begin: Sources/RedisLocks/API/RedisLocks.swift
+            // begin: Sources/RedisLocks/API/Locking.swift
             if let lease = try await locks.acquireIfAvailable("job:nightly") {
                 try await save(fence: lease.fencingToken)
                 try await lease.release()
             }
             // end
         },
-        Recipe("acquireIfAvailable(wait:)") {
-            // begin: Sources/RedisLocks/API/Coordination.swift
-            if let lease = try await locks.acquireIfAvailable("job:import", wait: .seconds(5)) {
-                try await save(fence: lease.fencingToken)
-                try await lease.release()
-            }
-            // end
-        },
         Recipe("withLock on several names") {
-            // begin: Sources/RedisLocks/API/RedisLocks.swift
+            // begin: Sources/RedisLocks/API/Locking.swift
             try await locks.withLock(["account:1", "account:2"]) { lease in
                 try await save(fence: lease.fencingToken)
             }
             // end
         },
         Recipe("withFence on one name", fence: .writes) {
-            // begin: Sources/RedisLocks/Fencing/WithFence.swift
+            // begin: Sources/RedisLocks/API/Locking.swift
             try await locks.withFence("account:7") { token in
                 let changed = try await accounts.withdraw(5, from: 7, fence: token)
                 if changed == 1 { return }
@@ -78,7 +70,7 @@ enum ReferenceRecipes: RecipeContext {
             // end
         },
         Recipe("withFence on several names", fence: .writes) {
-            // begin: Sources/RedisLocks/Fencing/WithFence.swift
+            // begin: Sources/RedisLocks/API/Locking.swift
             try await locks.withFence(["account:7", "account:8"]) { token in
                 try await accounts.transfer(5, from: 7, to: 8, fence: token)
             }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct ReportTests {
     private static var row: ResultRow {
-        var row = ResultRow(workload: "a", impl: "library <b>", nodes: 1, workers: 1)
+        var row = ResultRow(workload: "one-task", impl: "library <b>", nodes: 1, workers: 1)
         row.opsPerSecond = Spread([1234.5])
         (row.p50, row.p99, row.p999) = (100, 200, 300)
         row.ratioToRaw = Spread([0.7, 0.9, 0.8])
@@ -91,7 +91,7 @@ import Testing
         let table = ResultTable(rows: [Self.row]).table
         #expect(table.text.contains("1,234") || table.text.contains("1,235"))
         #expect(table.markdown.split(separator: "\n").count == 3)
-        #expect(Self.report.markdown.contains("## a: 1 task, one node\n\n" + table.markdown))
+        #expect(Self.report.markdown.contains("## one-task: 1 task, one node\n\n" + table.markdown))
     }
 
     @Test func `the HTML report escapes its text, and loads no external resources`() {

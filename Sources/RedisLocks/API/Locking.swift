@@ -1,4 +1,5 @@
-// Each call describes a `NamedLock`, which does the work.
+// Each call describes a `NamedLock`, which does the work. Each copy of it enlarges the async frame, and a
+// waiting task takes another kilobyte if that frame does not fit into its first slab of memory.
 extension RedisLocks {
     // MARK: Running a body
 
@@ -58,8 +59,9 @@ extension RedisLocks {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await lock(name, as: mode, ttl: ttl, release: release).reporting(to: onPosition)
-            .withLock(wait: wait, isolation: isolation, body)
+        let scope: LeaseScope = try lock(name, as: mode, ttl: ttl, release: release).scope(
+            wait: wait, onPosition: onPosition)
+        return try await scope.run(isolation: isolation, body)
     }
 
     /// Waits for a lock on several names, runs `body` while holding all of them, and releases them.
@@ -93,7 +95,8 @@ extension RedisLocks {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> Result {
-        try await lock(names, ttl: ttl, release: release).withLock(wait: wait, isolation: isolation, body)
+        let scope: LeaseScope = try lock(names, ttl: ttl, release: release).scope(wait: wait)
+        return try await scope.run(isolation: isolation, body)
     }
 
     /// Runs `body` under a lock if the lock is free, and returns `nil` otherwise.
@@ -202,7 +205,9 @@ extension RedisLocks {
         _ name: String, as mode: LockMode = .exclusive, ttl: Duration? = nil, wait: Wait? = nil,
         onPosition: (@Sendable (Int) -> Void)? = nil
     ) async throws(LockError) -> Lease {
-        try await lock(name, as: mode, ttl: ttl).reporting(to: onPosition).acquire(wait: wait)
+        let request: LockRequest = try lock(name, as: mode, ttl: ttl).request(
+            wait: wait, hasBody: false, onPosition: onPosition)
+        return try await client.acquire(request)
     }
 
     /// Waits for a lock on several names, and acquires all of them or none.
@@ -216,7 +221,8 @@ extension RedisLocks {
     public func acquire(
         _ names: some Collection<String>, ttl: Duration? = nil, wait: Wait? = nil
     ) async throws(LockError) -> Lease {
-        try await lock(names, ttl: ttl).acquire(wait: wait)
+        let request: LockRequest = try lock(names, ttl: ttl).request(wait: wait, hasBody: false)
+        return try await client.acquire(request)
     }
 
     /// Acquires a lock if it is free, and returns `nil` otherwise.

@@ -53,35 +53,27 @@ extension RedisLocks {
         let wait: Wait?
         let maximumHold: Duration?
         let release: ReleaseMode
-        var onPosition: (@Sendable (Int) -> Void)?
         /// Set if the lock takes over a detached lease, instead of waiting for the name.
         var handle: LockHandle?
 
         /// Waits for the lock, runs `body` under it, and releases it.
-        @inline(__always)  // Saves the client's calls an async frame.
         public func withLock<Result>(
             wait: Wait? = nil, isolation: isolated (any Actor)? = #isolation,
             _ body: nonisolated(nonsending) (Lease) async throws -> Result
         ) async throws -> Result {
-            try await LeaseScope(client: client, request: request(wait: wait, hasBody: true), mode: release)
-                .run(isolation: isolation, body)
+            try await scope(wait: wait).run(isolation: isolation, body)
         }
 
         /// Runs `body` under the lock, or returns `nil` if somebody else holds it. By default, it tries only once.
-        @inline(__always)  // Saves the client's calls an async frame.
         @discardableResult
         public func withLockIfAvailable<Result>(
             wait: Wait = .zero, isolation: isolated (any Actor)? = #isolation,
             _ body: nonisolated(nonsending) (Lease) async throws -> Result
         ) async throws -> Result? {
-            try await LeaseScope(
-                client: client, request: request(wait: wait, hasBody: true), mode: release, mayBeHeld: true
-            )
-            .runIfGranted(isolation: isolation, body)
+            try await scope(wait: wait, mayBeHeld: true).runIfGranted(isolation: isolation, body)
         }
 
         /// Waits for the lock, and returns a lease that you must release.
-        @inline(__always)  // Saves the client's calls an async frame.
         public func acquire(wait: Wait? = nil) async throws(LockError) -> Lease {
             try await client.acquire(request(wait: wait, hasBody: false))
         }
@@ -135,19 +127,23 @@ extension RedisLocks {
             }
         }
 
-        func reporting(to onPosition: (@Sendable (Int) -> Void)?) -> NamedLock {
-            var lock = self
-            lock.onPosition = onPosition
-            return lock
-        }
-
         func resuming(_ handle: LockHandle) -> NamedLock {
             var lock = self
             lock.handle = handle
             return lock
         }
 
-        func request(wait: Wait?, hasBody: Bool) throws(LockError) -> LockRequest {
+        func scope(wait: Wait?, mayBeHeld: Bool = false, onPosition: (@Sendable (Int) -> Void)? = nil) throws(LockError)
+            -> LeaseScope
+        {
+            LeaseScope(
+                client: client, request: try request(wait: wait, hasBody: true, onPosition: onPosition), mode: release,
+                mayBeHeld: mayBeHeld)
+        }
+
+        func request(wait: Wait?, hasBody: Bool, onPosition: (@Sendable (Int) -> Void)? = nil) throws(LockError)
+            -> LockRequest
+        {
             if let handle {
                 return try client.request(names[0], resuming: handle, ttl: ttl, wait: wait, hasBody: hasBody)
             }

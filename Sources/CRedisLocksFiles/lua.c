@@ -16,6 +16,10 @@ redis_locks_file redis_locks_lua_align = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/align.lua"
     , 0};
 
+redis_locks_file redis_locks_lua_boot_record = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/boot_record.lua"
+    , 0};
+
 redis_locks_file redis_locks_lua_extend = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/extend.lua"
     , 0};
@@ -58,6 +62,10 @@ redis_locks_file redis_locks_lua_release = (const unsigned char[]){
 
 redis_locks_file redis_locks_lua_release_batch = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/release_batch.lua"
+    , 0};
+
+redis_locks_file redis_locks_lua_restore_job = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/restore_job.lua"
     , 0};
 
 redis_locks_file redis_locks_lua_run_id = (const unsigned char[]){

@@ -295,7 +295,7 @@ final class Connector: LinkDelegate {
         lastFailure = error
         var generator = SystemRandomNumberGenerator()
         failures += 1
-        let until = reactor.now + backOff.delay(failures: failures, using: &generator)
+        let until = reactor.now + backOff.delay(failures: failures, limit: owner?.longestBackOff, using: &generator)
         state = .backingOff
         timer = reactor.schedule(at: until) { self.backOffIsOver() }
         setHealth(.backingOff(until: until, error))

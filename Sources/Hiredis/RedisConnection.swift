@@ -26,6 +26,9 @@ package final class RedisConnection {
     /// Asked when a connection was lost: whether to replace it without a command that asks for it.
     package var isWanted: () -> Bool = { false }
 
+    /// Asked before each back-off: whether to try again within 100 ms, however often that has failed.
+    package var isUrgent: () -> Bool = { false }
+
     /// Told when the server does not register what was to be tracked: it will not tell of changes.
     package var onTrackingRefused: ((RedisServerError) -> Void)?
 
@@ -67,6 +70,9 @@ package final class RedisConnection {
     package var pendingCount: Int { queue.count }
     /// When the reply that is being told had arrived at the latest.
     package var lastArrival: Instant { connector.readyLink?.lastRead ?? reactor.now }
+
+    /// When the last reply came, on this connection or an earlier one.
+    package private(set) var lastReply: Instant?
 
     /// The host and port of the present server, or its path.
     package var location: String { connector.location }
@@ -227,7 +233,9 @@ package final class RedisConnection {
             return connector.replace(because: RedisError(.authenticationFailed, sentence, serverError: error))
         }
         connector.confirmHealthy()
-        if let sentAt = request.sentAt { roundTrip?.record(lastArrival - sentAt) }
+        let arrival: Instant = lastArrival
+        lastReply = arrival
+        if let sentAt = request.sentAt { roundTrip?.record(arrival - sentAt) }
         queue.removeOldestSent()
         if case .error(let error) = value, error.code == "NOSCRIPT", request.script != nil, !request.isBySource,
             !request.isAbandoned
@@ -375,6 +383,8 @@ package final class RedisConnection {
 
 extension RedisConnection: ConnectorOwner {
     var wantsConnection: Bool { !isClosing && isWanted() || queue.hasUnsent }
+
+    var longestBackOff: Duration? { isUrgent() ? .milliseconds(100) : nil }
 
     func connectorIsReady() {
         roundTrip = RoundTrip(handshake: connector.latency)

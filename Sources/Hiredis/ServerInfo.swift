@@ -32,6 +32,21 @@ package struct ServerInfo: Sendable, Equatable {
     /// The command that reported the role, and so can be used to check it again.
     package var roleCommand: RedisCommand? { role.map { _ in Self.roleCommands[answerToRole == nil ? 1 : 0] } }
 
+    /// In whole seconds.
+    package var uptime: Duration? { fields["uptime_in_seconds"].flatMap { Int32($0) }.map { .seconds($0) } }
+
+    /// `master_replid2`, or an empty text if it is missing or zero.
+    package var promotion: String { fields["master_replid2"].flatMap { $0.contains { $0 != "0" } ? $0 : nil } ?? "" }
+
+    /// The fields of each line such as `slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0`.
+    package var replicas: [[Substring: Substring]] {
+        let count: Int = min(max(fields["connected_slaves"].flatMap { Int($0) } ?? 0, 0), 1024)
+        return (0..<count).compactMap { fields["slave\($0)"] }.map { line in
+            let pairs: [[Substring]] = line.split(separator: ",").map { $0.split(separator: "=", maxSplits: 1) }
+            return Dictionary(pairs.filter { $0.count == 2 }.map { ($0[0], $0[1]) }) { first, _ in first }
+        }
+    }
+
     /// Whether the server may evict keys, according to `INFO memory`. A limit may exist even if it is not reported.
     package var eviction: Eviction {
         let limit = fields["maxmemory"]

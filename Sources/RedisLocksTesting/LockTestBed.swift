@@ -40,8 +40,8 @@ public final class LockTestBed: Sendable {
     /// never comes, the test hangs until something advances the clock or calls ``shutdown()``.
     ///
     /// - Parameters:
-    ///   - count: the number of servers, which must be at least 1. They vote from the start. If
-    ///     `RedisLocks.Configuration.restartGuard` is on, a server that later loses its data goes into quarantine.
+    ///   - count: the number of servers, which must be at least 1. They vote from the start. After a
+    ///     restart, `RedisLocks.Configuration.restartGuard` applies as it does to real servers.
     ///   - configuration: the client's settings.
     ///   - logger: the client's logger. By default, nothing is logged.
     /// - Throws: `LockError` if the configuration is invalid, or another error if the process has run out of file
@@ -66,7 +66,7 @@ public final class LockTestBed: Sendable {
         let isGuarded = configuration.guardTime(nodes: count) != nil
         nodes = (0..<count).map { InMemoryServer(index: $0, time: time, prefix: prefix, isInitialized: isGuarded) }
         let wallClock: WallClock = WallClock()
-        var runtime = Self.runtime(time, clock(time), wallClock, nodes)
+        var runtime = Self.runtime(time, clock(time), wallClock, nodes, configuration)
         runtime.hasRivals = hasRivals
         watchdog = StandstillWatchdog(time)
         runtime.waitObserver = watchdog
@@ -78,10 +78,16 @@ public final class LockTestBed: Sendable {
     }
 
     private static func runtime(
-        _ time: ManualTime, _ clock: any TimerScheduler, _ wallClock: WallClock, _ servers: [InMemoryServer]
+        _ time: ManualTime, _ clock: any TimerScheduler, _ wallClock: WallClock, _ servers: [InMemoryServer],
+        _ configuration: RedisLocks.Configuration
     ) -> LockRuntime {
         var runtime = LockRuntime(reactor: time.reactor, timers: clock, cancellationExecutor: time.reactor) {
-            servers.map { $0.connect() }
+            guard servers.count == 1, let rules = PauseRules(configuration) else { return servers.map { $0.connect() } }
+            return [
+                RestartAwareNode(
+                    servers[0].connect(), InMemoryRestartableServer(servers[0]), primary: nil, rules: rules,
+                    timeout: configuration.connectTimeout, timers: time)
+            ]
         }
         runtime.wallClock = { servers[0].trueMilliseconds + wallClock.offset.withLock { $0.milliseconds } }
         return runtime
@@ -112,7 +118,7 @@ public final class LockTestBed: Sendable {
     /// - Parameter adapt: changes the client's clock or nodes, to inject faults into one process.
     package func makeClient(adapting adapt: (inout LockRuntime) -> Void) throws -> RedisLocks {
         let wallClock: WallClock = WallClock()
-        var runtime = Self.runtime(time, time, wallClock, nodes)
+        var runtime = Self.runtime(time, time, wallClock, nodes, configuration)
         runtime.waitObserver = watchdog
         adapt(&runtime)
         runtime.endsReactor = false

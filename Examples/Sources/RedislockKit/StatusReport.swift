@@ -162,7 +162,7 @@ package struct StatusReport: Encodable, Sendable {
             if let advice = node.replication?.obstacle(pause: node.quarantineMilliseconds) { return advice }
             let left = node.quarantineMilliseconds.map { Duration.milliseconds($0).forPeople }
             return left.map {
-                "\(node.node) does not vote for another \($0), because it restarted, was emptied or is new"
+                "\(node.node) does not vote for another \($0), because it may have lost locks"
             }
         }.joined(separator: "; ")
     }

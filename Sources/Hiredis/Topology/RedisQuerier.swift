@@ -38,6 +38,12 @@ package final class RedisQuerier {
         ask(url.at(server), commands, until: reactor.now + timeout, completion: completion)
     }
 
+    /// The same for the master to which the URL leads now. Any replica among its host's addresses is passed over.
+    package func askMaster(_ commands: [RedisCommand], completion: @escaping (Result<[RedisValue], RedisError>) -> Void)
+    {
+        ask(url, commands, until: reactor.now + timeout, preamble: .masterOnly, completion: completion)
+    }
+
     /// Looks a host up, so that each of its addresses can be asked. Only a success may come before this returns.
     func findAddresses(
         of host: RedisURL.Endpoint, until deadline: Instant,
@@ -51,6 +57,7 @@ package final class RedisQuerier {
     /// - Parameter reportsLogin: whether a refused login is news for the log.
     func ask(
         _ server: RedisURL, _ commands: [RedisCommand], until deadline: Instant, reportsLogin: Bool = true,
+        preamble: RedisPreamble = .none,
         completion: @escaping (Result<[RedisValue], RedisError>) -> Void
     ) {
         let time: Duration = deadline - reactor.now
@@ -59,7 +66,8 @@ package final class RedisQuerier {
         let connection: RedisConnection
         do throws(RedisError) {
             guard !isClosed else { throw RedisError(.closed, "The client is closed.") }
-            connection = try RedisConnection(url: server, configuration: configuration, reactor: reactor)
+            connection = try RedisConnection(
+                url: server, configuration: configuration, reactor: reactor, preamble: preamble)
         } catch {
             return reactor.atEndOfIteration { completion(.failure(error)) }
         }

@@ -316,7 +316,7 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         ///
         /// The lock expires after `remaining` unless it is renewed. If `remaining` is `nil`, it never expires.
         case heldByOther(remaining: Duration?)
-        /// The node does not vote for the `remaining` time, because it has restarted, was emptied or is new.
+        /// The node does not vote for the `remaining` time, because it may have lost locks in a restart or a failover.
         ///
         /// See ``RedisLocks/Configuration/restartGuard-swift.property``. Under the failover guard, this case also
         /// reports the pause of a new master.
@@ -399,7 +399,7 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         case .heldByOther(.some(let remaining)): "\(node): held by another, with \(remaining.inSeconds) left"
         case .heldByOther(.none): "\(node): held by another, without expiry"
         case .quarantined(let remaining):
-            "\(node): does not vote for another \(remaining.inSeconds), because it restarted, was emptied or is new"
+            "\(node): does not vote for another \(remaining.inSeconds), because it may have lost locks"
         case .unreplicated(let confirmed, let needed): "\(node): confirmed by \(confirmed) of \(needed) needed replicas"
         case .clockSkewed(let skew): "\(node): its clock is off by \(skew.inSeconds)"
         case .refused(let reason): "\(node): \(reason)"

@@ -34,7 +34,7 @@ public struct LockStatus: Sendable, Hashable {
         /// It is `nil` if the node remembers no token or could not be read. A Redlock node that has restarted also
         /// shows `nil` until it grants a lock again, even if it is durable and has kept its tokens.
         public let fence: Int64?
-        /// How much longer this node will not vote, because it has restarted, was emptied or is new.
+        /// How much longer this node will not vote, because it may have lost locks in a restart or a failover.
         ///
         /// See ``RedisLocks/Configuration/restartGuard-swift.property``. Under the failover guard, this is the rest of
         /// a new master's pause. It is `nil` if the node votes, if both guards are off, or if the node could not be
@@ -128,10 +128,22 @@ public struct LockStatus: Sendable, Hashable {
         /// Whether ``RedisLocks/RedisLocks/forgetLastRun(of:wait:)`` has made this occurrence due again.
         public let isForgotten: Bool
 
+        /// The text that the server has. It differs between a run and its repetition, which are equal nevertheless.
+        let record: String
+
+        /// Whether both records mark the same occurrence in the same way.
+        public static func == (left: Run, right: Run) -> Bool {
+            (left.occurrence, left.isForgotten) == (right.occurrence, right.isForgotten)
+        }
+
+        /// Hashes the occurrence.
+        public func hash(into hasher: inout Hasher) { hasher.combine(occurrence) }
+
         /// Parses the record that the OCCURRENCE or FORGET RUN script has stored.
         package init?(record: String) {
             let words = record.split(separator: " ")
             guard words.count == 2, let instant = Int64(words[0]), instant < .max else { return nil }
+            self.record = record
             isForgotten = words[1] == "forgotten"
             occurrence = isForgotten ? instant + 1 : instant
         }

@@ -200,7 +200,7 @@ extension LockStatus.Node {
     fileprivate init(label: String, response: NodeResponse, guardTime: Duration?) {
         switch response {
         case .reply(.inspected(let inspection)):
-            let pauses = [guardTime.flatMap(inspection.quarantine), inspection.guardStatus?.pause]
+            let pauses = [guardTime.flatMap(inspection.quarantine), inspection.guardStatus?.pause, inspection.pause]
             self.init(
                 node: label,
                 state: inspection.isHeld ? .held(remaining: inspection.remaining.map { .milliseconds($0) }) : .free,

@@ -6,7 +6,7 @@ struct RequestBatch {
     /// What all members of a batch have in common.
     enum Kind: Equatable {
         case release
-        case acquire(ttl: Int64, guardTime: Int64, isDurable: Bool, hasLanes: Bool, term: Term?)
+        case acquire(ttl: Int64, guardTime: Int64, process: Int?, isDurable: Bool, hasLanes: Bool, term: Term?)
     }
 
     final class Member {
@@ -26,7 +26,8 @@ struct RequestBatch {
                     acquire.claim == nil, acquire.handle == nil
                 else { return nil }
                 kind = .acquire(
-                    ttl: acquire.ttl, guardTime: acquire.guardTime, isDurable: acquire.isDurable,
+                    ttl: acquire.ttl, guardTime: acquire.guardTime, process: acquire.checkedProcess,
+                    isDurable: acquire.isDurable,
                     hasLanes: acquire.top > 0, term: acquire.term)
                 name = acquire.names[0]
                 owner = acquire.owner
@@ -72,6 +73,12 @@ struct RequestBatch {
 
     var isFull: Bool { members.count == Self.capacity }
 
+    /// Whether the members were meant for this server process.
+    func isFor(process: Int) -> Bool {
+        guard case .acquire(_, _, let checked?, _, _, _) = kind else { return true }
+        return checked == process
+    }
+
     func admits(_ member: Member) -> Bool { member.kind == kind && deadlines.contains(member.deadline) }
 
     func contains(_ name: LockName) -> Bool { members.contains { $0.name == name } }
@@ -84,7 +91,7 @@ struct RequestBatch {
     // MARK: On the wire
 
     func call(runID: String, in keyspace: Keyspace) -> RedisScriptCall {
-        guard case .acquire(let ttl, let guardTime, let isDurable, let hasLanes, let term) = kind else {
+        guard case .acquire(let ttl, let guardTime, _, let isDurable, let hasLanes, let term) = kind else {
             return RedisScriptCall(Self.release, keys: members.count) { [members] command in
                 for member in members { command.append(bytes: member.name.bytes) }
                 for member in members { command.append(bytes: member.owner.bytes) }
@@ -95,7 +102,7 @@ struct RequestBatch {
             let tokens = hasLanes ? keyspace.lanesKey : keyspace.sequenceKey
             command.append(tokens)
             // Without the restart guard, a user needs no permission for the boot record.
-            command.append(guardTime > 0 ? keyspace.bootKey : tokens)
+            command.append(AcquireRequest.usesBootRecord(guardTime) ? keyspace.bootKey : tokens)
             command.append(ttl)
             command.append(guardTime)
             command.append(runID)

@@ -98,7 +98,9 @@ final class RequestBatcher {
     // MARK: Sending
 
     private func send(_ batch: RequestBatch) {
-        guard batch.members.count > 1, case .batching(let runID) = state else {
+        guard batch.members.count > 1, case .batching(let runID) = state,
+            batch.isFor(process: node.server.facts.processHash)
+        else {
             return batch.members.forEach(sendAlone)
         }
         var call = batch.call(runID: runID, in: node.keyspace)

@@ -13,8 +13,6 @@ final class LockClient: Sendable {
     let observer: LockObserver
     /// The times for a request that specifies no ttl.
     private let defaultTimes: LockTimes
-    /// Set only where the servers can pause.
-    private let waitsOutPauses: Bool
     private let isShutDown = Atomic(false)
     /// Exists only for the thread sanitizer. The runtime orders the engine's writes before the reads of a resumed task,
     /// but the sanitizer misses that ordering if the answer comes before the task has suspended.
@@ -28,7 +26,6 @@ final class LockClient: Sendable {
         prefix = try KeyPrefix(configuration.keyPrefix)
         quorum = Quorum(of: nodes)
         defaultTimes = try configuration.terms(names: [], ttl: nil, nodes: nodes).times
-        waitsOutPauses = configuration.waitsOutPauses && (runtime.hasFailoverGuard || defaultTimes.guardTime != nil)
         let observer = LockObserver(logger: logger, onLoginFailure: configuration.onLoginFailure)
         self.observer = observer
         engine = LockEngine(runtime: runtime, configuration: configuration) { observer.post($0) }
@@ -119,8 +116,10 @@ final class LockClient: Sendable {
     }
 
     private nonisolated(nonsending) func wait(for request: LockRequest) async -> AcquireResult {
+        // A job that names no wait must not be skipped because of a pause.
+        let waitsOutPauses: Bool = configuration.waitsOutPauses || request.outageWaitEnd != nil
         let mayWaitOut = waitsOutPauses && request.longestWait > .zero && request.handle == nil
-        let result: AcquireResult =
+        var result: AcquireResult =
             if request.handle != nil {
                 await resume(request)
             } else if mayWaitOut {
@@ -128,8 +127,17 @@ final class LockClient: Sendable {
             } else {
                 await waitOnce(for: request)
             }
+        if case .failed(let error) = result, error.code == .waitTimedOut {
+            result = await makeUpForStartDelay(of: request) ?? result
+        }
         observer.tell(result, of: request, on: engine.runtime.timers)
         return result
+    }
+
+    @inline(never)
+    private nonisolated(nonsending) func makeUpForStartDelay(of request: LockRequest) async -> AcquireResult? {
+        guard request.handle == nil, let lost = engine.startDelay.lostWait(of: request, at: now) else { return nil }
+        return await waitOnce(for: engine.prolonging(request, by: lost))
     }
 
     @inline(never)

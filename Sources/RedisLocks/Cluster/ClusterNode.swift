@@ -189,6 +189,10 @@ package final class ClusterNode: LockNode {
         for node in shards.all { node.checkSilence(within: wait, until: end) }
     }
 
+    package func writeBack(deadline: Instant, completion: @escaping () -> Void) {
+        shards.seed?.writeBack(deadline: deadline, completion: completion) ?? completion()
+    }
+
     package func close(deadline: Instant, completion: @escaping () -> Void) {
         shards.close(deadline: deadline) { [onClose] in
             onClose()

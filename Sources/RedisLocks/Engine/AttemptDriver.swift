@@ -89,9 +89,12 @@ final class AttemptDriver {
         if context.runtime.measuresLatency { latencies[node] = now - round.sent }
         if case .reply(.heldByTickets) = vote { hasMetQueue = true }
         let action = round.answered(by: node, with: vote, absences: context.nodes.health.absences, at: now)
-        if round.state != .granted { tell(.vote(vote, node: node)) }
+        if round.state != .granted, !vote.isDeferral { tell(.vote(vote, node: node)) }
         switch action {
         case .wait: break
+        case .askWhenReady(let instant):
+            if instant > now { context.startDelay.note(end: instant) }
+            context.reset(&timer, to: instant, sendAgain)
         case .askAgain: sendAgain()
         case .askLater(let failures, let limit):
             let delay = BackOff.nodes.delay(failures: failures, using: &context.generator)

@@ -7,17 +7,19 @@ final class EngineContext {
     let report: @Sendable (EngineEvent) -> Void
     let nodes: NodeGroup
     let releases: ReleaseRetrier
+    let startDelay: StartDelay
     var tokens: TokenScheme
     /// For owner values and jitter.
     var generator: any RandomNumberGenerator
 
     init(
-        _ runtime: LockRuntime, _ configuration: RedisLocks.Configuration,
+        _ runtime: LockRuntime, _ configuration: RedisLocks.Configuration, startDelay: StartDelay,
         report: @escaping @Sendable (EngineEvent) -> Void
     ) {
         self.runtime = runtime
         self.configuration = configuration
         self.report = report
+        self.startDelay = startDelay
         nodes = NodeGroup(runtime, configuration, report: report)
         releases = ReleaseRetrier(nodes, runtime: runtime)
         tokens = TokenScheme(nodes.quorum)

@@ -134,6 +134,11 @@ final class LeaseDriver {
         return lease
     }
 
+    /// Finds out at once which leases the server still has.
+    func renewAll() {
+        for (_, lease) in leases.sorted(by: { $0.key < $1.key }) { drive(lease) { $0.renew(at: $1) } }
+    }
+
     /// Marks all leases as lost. Each keeps its keys until it is released.
     func close() {
         for (_, lease) in leases.sorted(by: { $0.key < $1.key }) { lose(lease, .shutdown) }

@@ -35,6 +35,7 @@ package actor LockEngine {
     }
 
     nonisolated let runtime: LockRuntime
+    nonisolated let startDelay: StartDelay = StartDelay()
     package nonisolated var unownedExecutor: UnownedSerialExecutor { runtime.reactor.asUnownedSerialExecutor() }
 
     private nonisolated let configuration: RedisLocks.Configuration
@@ -222,7 +223,7 @@ package actor LockEngine {
         case .closing, .closed: return nil
         case .new: break
         }
-        state = .running(EngineSession(EngineContext(runtime, configuration, report: report)))
+        state = .running(EngineSession(EngineContext(runtime, configuration, startDelay: startDelay, report: report)))
         return session
     }
 
@@ -244,6 +245,9 @@ package actor LockEngine {
             // The session lasts until the state changes below. Swift 6.2 reports a data race if both closures capture it.
             await withCheckedContinuation { session?.leases.whenEmpty(within: configuration.shutdownGrace, $0.resume) }
             if policy == .releaseAfterGrace { session?.leases.releaseThoseWithoutBody() }
+            await withCheckedContinuation {
+                session?.context.nodes.writeBack(within: .seconds(1), completion: $0.resume)
+            }
             let deadline = runtime.timers.now + .seconds(1)
             await withCheckedContinuation { session?.context.nodes.close(deadline: deadline, completion: $0.resume) }
         }

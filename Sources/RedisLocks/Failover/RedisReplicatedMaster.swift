@@ -157,7 +157,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         // A replica that is still loading may have two connections.
         let ages = Self.linkAges(in: replies[3])
         if ages.count == reading.replicas.count { reading.linkAges = ages }
-        reading.uptime = Self.uptime(in: info)
+        reading.uptime = info.uptime ?? .zero
         reading.fullResyncs = info["sync_full"].flatMap { Int($0) }
         return .success(reading)
     }
@@ -167,19 +167,15 @@ final class RedisReplicatedMaster: ReplicatedMaster {
             let info = ServerInfo((try? result.get()) ?? [])
             guard info.role == "slave", let term = info["master_replid"] else { return completion(nil) }
             var reading = ReplicaReading(
-                term: term, predecessor: info["master_replid2"] ?? "", uptime: Self.uptime(in: info))
+                term: term, predecessor: info["master_replid2"] ?? "", uptime: info.uptime ?? .zero)
             reading.runID = info["run_id"]
             completion(reading)
         }
     }
 
-    /// `slave0:ip=10.0.0.2,port=6379,state=online,offset=14,lag=0`
     private static func onlineReplicas(in info: ServerInfo) -> [RedisURL.Endpoint] {
-        let count = min(max(info["connected_slaves"].flatMap { Int($0) } ?? 0, 0), 1024)
-        return (0..<count).compactMap { info["slave\($0)"]?.split(separator: ",") }.compactMap { fields in
-            guard fields.contains("state=online") else { return nil }
-            return RedisURL.Endpoint(
-                host: value("ip", in: fields) ?? "", port: value("port", in: fields).flatMap { Int($0) })
+        info.replicas.filter { $0["state"] == "online" }.map { fields in
+            RedisURL.Endpoint(host: fields["ip"] ?? "", port: fields["port"].flatMap { Int($0) })
                 ?? .tcp(host: "", port: 0)
         }
     }
@@ -192,10 +188,6 @@ final class RedisReplicatedMaster: ReplicatedMaster {
 
     private static func value(_ name: String, in fields: [Substring]) -> Substring? {
         fields.first { $0.hasPrefix("\(name)=") }?.dropFirst(name.count + 1)
-    }
-
-    private static func uptime(in info: ServerInfo) -> Duration {
-        .seconds(info["uptime_in_seconds"].flatMap { Int32($0) } ?? 0)
     }
 
     /// Parses a time in ms, and rejects values that could overflow in calculations.

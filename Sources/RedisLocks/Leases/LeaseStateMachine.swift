@@ -134,6 +134,13 @@ struct LeaseStateMachine {
 
     // MARK: Renewal
 
+    /// Brings the next renewal forward. One that is under way has waited for the same connection.
+    mutating func renew(at now: Instant) -> [Action] {
+        guard !hasEnded else { return [] }
+        nextRenewal = min(nextRenewal, now)
+        return timerFired(at: now)
+    }
+
     /// - Parameter isSteady: whether the node's clock has kept pace with ours since ``lastConfirmed``.
     mutating func extendAnswered(
         renewal: Int, by node: Int, with response: NodeResponse, isSteady: Bool, at now: Instant,

@@ -46,6 +46,9 @@ package protocol LockNode: AnyObject {
     /// The failover guard's last status of the master that serves `name`, or of any master; `nil` without the guard.
     func guardStatus(of name: LockName?) -> GuardStatus?
 
+    /// Gives a server that has restarted what only this client may still know. It comes before ``close(deadline:completion:)``.
+    func writeBack(deadline: Instant, completion: @escaping () -> Void)
+
     /// Lets requests that were sent finish until `deadline`, then closes. `completion` is called exactly once.
     func close(deadline: Instant, completion: @escaping () -> Void)
 }
@@ -94,6 +97,7 @@ extension LockNode {
 /// Defaults for a node that is always connected and sends no notifications.
 extension LockNode {
     package func hurry() {}
+    package func writeBack(deadline: Instant, completion: @escaping () -> Void) { completion() }
     package func guardStatus(of name: LockName?) -> GuardStatus? { nil }
     package var isWanted: () -> Bool {
         get { { true } }
@@ -126,4 +130,8 @@ package enum NodeEvent: Sendable, Equatable {
     case guardStatus(GuardStatus)
     /// Too few replicas have confirmed a batch of writes of this master.
     case unconfirmed(String?)
+    /// The automatic restart guard lets the node grant nothing for this long.
+    case paused(Duration)
+    /// The new connection leads to another server process, or to one that does not say which it is.
+    case mayHaveLostLeases
 }

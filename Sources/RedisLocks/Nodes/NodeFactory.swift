@@ -79,7 +79,9 @@ struct NodeFactory: Sendable {
 
     private func node(_ identity: NodeIdentity, on reactor: Reactor) -> any LockNode {
         if case .sentinel = identity.url.topology { return master(identity, on: reactor) }
-        return identity.isAlone ? cluster(identity, on: reactor) : master(identity, on: reactor)
+        // A plain URL may lead to a Cluster only if the user has chosen a failover guard.
+        let mayBeCluster: Bool = identity.url.topology == .cluster || configuration.failoverGuard != .automatic
+        return identity.isAlone && mayBeCluster ? cluster(identity, on: reactor) : master(identity, on: reactor)
     }
 
     private func cluster(_ identity: NodeIdentity, on reactor: Reactor) -> ClusterNode {
@@ -105,14 +107,22 @@ struct NodeFactory: Sendable {
     private func master(
         _ identity: NodeIdentity, as shard: TermsKeyLocator.Shard? = nil, on reactor: Reactor
     ) -> any MasterNode {
+        let isSingle: Bool = identity.isAlone && !identity.isShard && identity.url.topology == .server
+        let pauseRules: PauseRules? = isSingle && rules == nil ? PauseRules(configuration) : nil
         let node: RedisLockNode
         do {
             node = try RedisLockNode(
                 identity, configuration: configuration, connection: connection, keyspace: keyspace,
-                isGuarded: rules != nil,
+                isGuarded: rules != nil, isRestartAware: pauseRules != nil,
                 reactor: reactor)
         } catch {
             preconditionFailure("Settings that were checked are refused: \(error)")
+        }
+        if let pauseRules {
+            let server = RedisRestartableServer(node, takesLocks: configuration.takesLocks)
+            return RestartAwareNode(
+                node, server, primary: server, rules: pauseRules, timeout: configuration.connectTimeout, timers: reactor
+            )
         }
         guard let rules else { return node }
         let replicated = RedisReplicatedMaster(node, rules: rules, shard: shard, reactor: reactor)

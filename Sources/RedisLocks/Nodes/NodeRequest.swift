@@ -50,7 +50,11 @@ package struct AcquireRequest: Sendable, Equatable {
     package var block: Int64
     /// The last token of the block that the client proposes to each Redlock node; 0 if a single node issues the tokens.
     package var top: Int64
+    /// The restart guard's quarantine, or 0 for none. ``RestartAwareNode`` passes ``recordedPause``, or else the negated
+    /// rest of a pause that the record does not have.
     package var guardTime: Int64
+    /// The hash of the only server process that may grant the request, if there is such a limit.
+    package var checkedProcess: Int?
     package var isDurable: Bool
     /// Whether the node should send a notification when the names change, if it can. This is not passed to the script.
     package var isTracked: Bool
@@ -79,6 +83,16 @@ package struct AcquireRequest: Sendable, Equatable {
 }
 
 extension AcquireRequest {
+    package static let recordedPause: Int64 = -1
+
+    /// The guard's argument for the process that gets the request. One that was not checked reports a brief pause.
+    package func guardArgument(forProcess process: @autoclosure () -> Int) -> Int64 {
+        checkedProcess == nil || checkedProcess == process() ? guardTime : -2
+    }
+
+    /// Whether the script reads the boot record when it gets this argument.
+    static func usesBootRecord(_ guardArgument: Int64) -> Bool { guardArgument > 0 || guardArgument == recordedPause }
+
     package init(_ terms: LockTerms, owner: OwnerID, isDurable: Bool = false) {
         self.init(
             names: terms.names, owner: owner, ttl: terms.times.keyLifetime.milliseconds,

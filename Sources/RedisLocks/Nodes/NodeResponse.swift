@@ -27,6 +27,8 @@ package enum NodeResponse: Sendable, Equatable {
         }
     }
 
+    var isDeferral: Bool { if case .reply(.deferred) = self { true } else { false } }
+
     /// The name of a holder that kept the acquire from succeeding.
     var holderName: String? {
         switch self {
@@ -70,6 +72,8 @@ package enum NodeReply: Sendable, Equatable {
     case free
     /// ACQUIRE -1: the node does not vote for another `remaining` ms.
     case quarantined(remaining: Int64)
+    /// The acquire was not sent, because the server process had to be checked first. Send it again in this many ms.
+    case deferred(Int64)
     /// ACQUIRE -2: the master is in another term than the request names.
     case otherTerm
     /// The sequence now continues after the requested token.
@@ -122,6 +126,8 @@ package struct Inspection: Sendable, Equatable {
     /// The node's wall clock.
     package var now: Int64
     package var guardStatus: GuardStatus?
+    /// What is left of the automatic restart guard's pause.
+    var pause: Duration?
 
     package init(isHeld: Bool, remaining: Int64?, fence: Int64?, since: Int64? = nil, now: Int64 = 0) {
         self.isHeld = isHeld

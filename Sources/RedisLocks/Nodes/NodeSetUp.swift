@@ -6,6 +6,8 @@ struct NodeSetUp: Sendable {
     private let allowsEviction: Bool
     private let needsRunID: Bool
     private let isGuarded: Bool
+    private let isRestartAware: Bool
+    private let refusesCluster: Bool
     private let takesLocks: Bool
     private let facts: FactsCell
 
@@ -15,10 +17,15 @@ struct NodeSetUp: Sendable {
     }
 
     /// - Parameter facts: gets what the server says of itself.
-    init(_ identity: NodeIdentity, configuration: RedisLocks.Configuration, isGuarded: Bool, facts: FactsCell) {
+    init(
+        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, isGuarded: Bool, isRestartAware: Bool,
+        facts: FactsCell
+    ) {
         self.identity = identity
         self.facts = facts
         self.isGuarded = isGuarded
+        self.isRestartAware = isRestartAware
+        refusesCluster = identity.isAlone && !isGuarded && configuration.failoverGuard == .automatic
         takesLocks = configuration.takesLocks
         allowsEviction = configuration.unsafeAllowEviction
         needsRunID = !identity.isAlone || configuration.restartGuard == .on
@@ -26,8 +33,10 @@ struct NodeSetUp: Sendable {
 
     var preamble: RedisPreamble {
         guard takesLocks else { return RedisPreamble(commands: ServerFacts.commands) { verdict(on: $0) } }
-        let loads = (ExclusivePrimitive.scripts + (isGuarded ? [ExclusivePrimitive().guardedAcquire] : [])).map(
-            \.loadCommand)
+        var scripts: [RedisScript] = ExclusivePrimitive.scripts
+        if isGuarded { scripts.append(ExclusivePrimitive().guardedAcquire) }
+        if isRestartAware { scripts.append(RedisRestartableServer.recordScript) }
+        let loads: [RedisCommand] = scripts.map(\.loadCommand)
         return RedisPreamble(commands: ServerFacts.commands + probes + loads) { verdict(on: $0) }
     }
 
@@ -42,6 +51,12 @@ struct NodeSetUp: Sendable {
         }
         let parsed = ServerFacts.parse(Array(factReplies))
         facts.set(parsed)
+        if refusesCluster, parsed.isCluster {
+            return RedisError(
+                .refused,
+                "\(identity.url) is part of a Redis Cluster, whose failovers a plain URL does not guard against. Write "
+                    + "redis+cluster:// instead, or set `failoverGuard`.", isPermanent: true)
+        }
         let flaw = parsed.flaw(allowsEviction: allowsEviction, isDurable: identity.isDurable, needsRunID: needsRunID)
         if let flaw = flaw ?? flawAmongOthers(parsed) {
             return RedisError(.refused, "\(identity.url) \(flaw).", isPermanent: !parsed.mayChange)

@@ -14,11 +14,14 @@ final class RedisLockNode: MasterNode {
     let server: FactsCell
     var keyspace: Keyspace { server.keyspace }
     private(set) var isCluster: Bool?
+    /// The process of the last connection that was ready.
+    private(set) var process: ServerProcess?
     /// Queries this server's replicas.
     let querier: RedisQuerier
     let sentinel: SentinelDiscovery?
     private let identity: NodeIdentity
     private let isGuarded: Bool
+    private let isRestartAware: Bool
     let reactor: Reactor
     private var readySince: Instant
     private var roleChecked: Instant
@@ -47,10 +50,11 @@ final class RedisLockNode: MasterNode {
     /// - Throws: only for settings that ``NodeFactory`` refuses beforehand.
     init(
         _ identity: NodeIdentity, configuration: RedisLocks.Configuration, connection settings: RedisConfiguration,
-        keyspace: Keyspace, isGuarded: Bool, reactor: Reactor
+        keyspace: Keyspace, isGuarded: Bool, isRestartAware: Bool, reactor: Reactor
     ) throws(RedisError) {
         self.identity = identity
         self.isGuarded = isGuarded
+        self.isRestartAware = isRestartAware
         self.reactor = reactor
         server = FactsCell(keyspace)
         label = "\(identity.url)"
@@ -66,7 +70,9 @@ final class RedisLockNode: MasterNode {
         settings.endpoints = sentinel ?? FixedEndpoint(identity.url)
         connectionConfiguration = settings
         releasePatience = max(settings.stallBound, configuration.nodeTimeout ?? .zero)
-        let preamble = NodeSetUp(identity, configuration: configuration, isGuarded: isGuarded, facts: server).preamble
+        let preamble = NodeSetUp(
+            identity, configuration: configuration, isGuarded: isGuarded, isRestartAware: isRestartAware, facts: server
+        ).preamble
         connection = try RedisConnection(
             url: identity.url, configuration: settings, reactor: reactor, preamble: preamble)
         if configuration.batchesRequests { batcher = RequestBatcher(self, isGuarded: isGuarded) }
@@ -238,6 +244,11 @@ final class RedisLockNode: MasterNode {
         // A shard's successor is found in the slot map. Any other node's address may lead to the new master by now.
         guard !identity.isShard, reactor.now - readySince >= Self.successorInterval else { return }
         let reason = RedisError(.connectionLost, "The replicas of \(connection.location) did not confirm.")
+        reconnect(because: reason)
+    }
+
+    /// Replaces all connections, because their address may lead to another server now.
+    func reconnect(because reason: RedisError) {
         reactor.atEndOfIteration {
             self.connection.replaceConnection(because: reason)
             self.reconnectSubscribers(because: reason)
@@ -328,7 +339,9 @@ final class RedisLockNode: MasterNode {
         acceptsClaims = true
         roleChecked = reactor.now
         readySince = reactor.now
-        let caveats: [String] = server.facts.caveats(isGuarded: isGuarded)
+        process = server.facts.process(at: readySince)
+        let coversRestarts: Bool = isRestartAware && !server.facts.runID.isEmpty && isCluster != true
+        let caveats: [String] = server.facts.caveats(isGuarded: isGuarded || coversRestarts)
         for event in history.connected(to: connection.location, caveats: caveats) { onEvent?(event) }
     }
 
@@ -340,14 +353,15 @@ final class RedisLockNode: MasterNode {
         }
     }
 
+    /// This is short, because a silent connection is not replaced until its oldest request times out.
+    var probeDeadline: Instant { reactor.now + connectionConfiguration.stallBound / 4 }
+
     private func checkRole() {
         guard reactor.now - roleChecked >= Self.roleInterval, let command = server.facts.info.roleCommand else {
             return
         }
         roleChecked = reactor.now
-        // The deadline is short, because a silent connection is not replaced until its oldest request times out.
-        let deadline = reactor.now + connectionConfiguration.stallBound / 4
-        connection.submit(command, deadline: deadline) { result in
+        connection.submit(command, deadline: probeDeadline) { result in
             guard case .success(let reply) = result, let role = ServerInfo([reply]).role, role != "master" else {
                 return
             }

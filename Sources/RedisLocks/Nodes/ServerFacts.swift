@@ -6,12 +6,15 @@ struct ServerFacts: Equatable {
     let info: ServerInfo
     /// Changes with every start of the server process.
     let runID: String
+    /// The hash of the ``ServerProcess/ID``.
+    let processHash: Int
     /// `standalone`, `sentinel` or `cluster`. Valkey calls this field `server_mode`.
     private let mode: String?
 
     init(info: ServerInfo) {
         self.info = info
         runID = info["run_id"] ?? ""
+        processHash = ServerProcess.ID(runID: runID, promotion: info.promotion).hashValue
         mode = info["redis_mode"] ?? info["server_mode"]
     }
 
@@ -23,12 +26,20 @@ struct ServerFacts: Equatable {
 
     var version: String { info["redis_version"] ?? "" }
     /// `nil` where the server does not say.
-    private var hasAppendOnlyFile: Bool? { info["aof_enabled"].map { $0 != "0" } }
+    var hasAppendOnlyFile: Bool? { info["aof_enabled"].map { $0 != "0" } }
+
+    /// - Parameter now: when the handshake has ended.
+    func process(at now: Instant) -> ServerProcess {
+        let uptime: Duration? = info["second_repl_offset"] == "-1" ? info.uptime : nil
+        return ServerProcess(ServerProcess.ID(runID: runID, promotion: info.promotion), uptime: uptime, at: now)
+    }
 
     /// In a Cluster each hash tag has its own token sequence, because a script may not use keys of different slots.
     var isCluster: Bool { mode == "cluster" }
 
     /// Warnings for the operator, which do not prevent the server from being used.
+    ///
+    /// - Parameter isGuarded: whether a guard covers restarts and failovers.
     func caveats(isGuarded: Bool) -> [String] {
         var caveats: [String] = []
         if !isGuarded, let replicas = info["connected_slaves"], replicas != "0" {

@@ -102,10 +102,20 @@ extension LockError {
         -> LockError
     {
         let names = request.terms.nameStrings
-        guard let reason = nodes.guardStatus(of: request.terms.names)?.sentence(for: reports[0]) else {
+        let guardStatus: GuardStatus? = nodes.guardStatus(of: request.terms.names)
+        let hasOtherGuard: Bool = guardStatus != nil || request.terms.times.guardTime != nil
+        guard let reason = guardStatus?.sentence(for: reports[0]) ?? (hasOtherGuard ? nil : pause(reports[0])) else {
             return unreachable(names, reports, waited: waited, nodes.initAdvice)
         }
         return LockError.outage("The lock \(names.quoted) was not granted: \(reason)", names: names, nodes: reports)
+    }
+
+    /// Explains the automatic restart guard's pause.
+    private static func pause(_ report: NodeReport) -> String? {
+        guard case .quarantined(let remaining) = report.outcome else { return nil }
+        return
+            "\(report.node) is a new server process or was promoted, and may lack locks that are still held. It grants "
+            + "none for another \(remaining.inSeconds); try again then, or set `waitsOutPauses`."
     }
 
     private static func unreachable(_ names: [String], _ reports: [NodeReport], waited: Duration, _ advice: InitAdvice)

@@ -148,7 +148,11 @@ final class LockObserver: Sendable {
                 metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .watchRecovered):
             logger.info("Lock node sends notifications again", metadata: ["node": "\(node)"])
-        case .node(_, .guardStatus), .node(_, .unconfirmed): break
+        case .node(let node, .paused(let remaining)):
+            logger.warning(
+                "Lock node grants no locks until earlier leases have ended: it is a new server process, or was promoted",
+                metadata: ["node": "\(node)", "remaining": "\(remaining.inSeconds)"])
+        case .node(_, .guardStatus), .node(_, .unconfirmed), .node(_, .mayHaveLostLeases): break
         case .renewed(let names, let lag, let took):
             metrics.renewed.increment()
             metrics.renewalLag.recordNanoseconds(lag.nanoseconds)

@@ -13,6 +13,8 @@ package enum LockScripts {
     static let acquireBatch: String = acquireFunction + String(cString: redis_locks_lua_acquire_batch)
     static let releaseBatch: String = String(cString: redis_locks_lua_release_batch)
     static let runID: String = String(cString: redis_locks_lua_run_id)
+    static let bootRecord: String = String(cString: redis_locks_lua_boot_record)
+    static let restoreJob: String = String(cString: redis_locks_lua_restore_job)
     static let readQueue = String(cString: redis_locks_lua_read_queue)
     static let occurrence = String(cString: redis_locks_lua_occurrence)
     static let readHolder = String(cString: redis_locks_lua_read_holder)

@@ -22,6 +22,8 @@ package struct AcquireRound {
         case askAgain
         /// Like `askAgain`, but after a back-off that ends no later than `limit`.
         case askLater(failures: Int, limit: Instant)
+        /// Like `askAgain`, but not before this instant, at which a lone node is ready.
+        case askWhenReady(Instant)
         case granted(top: Int64, deadline: Instant)
         /// Call ``abandon(absences:isClosing:)``.
         case refused(Refusal)
@@ -64,6 +66,8 @@ package struct AcquireRound {
 
     /// How many times an attempt may ask again with a greater token.
     package static let maximumTokenRounds = 3
+    /// An attempt must end even if a node's check does not.
+    private static let maximumDeferrals: Int = 3
 
     package private(set) var state = State.voting
     /// The end of the caller's wait. A refusal after this instant is final, so even a hopeless attempt then waits for
@@ -87,6 +91,7 @@ package struct AcquireRound {
     /// The greatest token that was won.
     private var top: Int64 = 0
     private var resends = 0
+    private var deferrals: Int = 0
     /// The nodes that may have our owner value, from this request or an earlier one.
     private var mayHold: NodeSet
     private var mayHoldEarlier: NodeSet = []
@@ -121,6 +126,12 @@ package struct AcquireRound {
         }
         guard votes[node] == .pending else { return .wait }
         if let failure = response.failure, let action = resend(after: failure, at: now) { return action }
+        if case .reply(.deferred(let delay)) = response, deferrals < Self.maximumDeferrals {
+            deferrals += 1
+            count(response, of: node)
+            state = .awaitingResend
+            return .askWhenReady(now + .milliseconds(delay))
+        }
         count(response, of: node)
         let action = decide(at: now)
         return action == .wait ? decide(without: absences) : action
@@ -214,6 +225,7 @@ package struct AcquireRound {
             passedToken = max(passedToken, token)
         case .reply(.held), .reply(.heldByTickets), .reply(.queued), .reply(.queueIsFull), .reply(.quarantined):
             lose(node, response.acquireOutcome, nil)
+        case .reply(.deferred): lose(node, response.acquireOutcome, .notApplied)
         case .reply: lose(node, response.acquireOutcome, .ambiguous)
         case .failure(let failure): lose(node, failure.outcome, failure.effect)
         }
@@ -310,6 +322,7 @@ extension NodeResponse {
         case .reply(.held(let remaining, _, _)), .reply(.heldByTickets(let remaining)):
             .heldByOther(remaining: remaining.map { .milliseconds($0) })
         case .reply(.quarantined(let remaining)): .quarantined(remaining: .milliseconds(remaining))
+        case .reply(.deferred): .timedOut
         case .reply: .refused("sent an unexpected reply")
         case .failure(let failure): failure.outcome
         }

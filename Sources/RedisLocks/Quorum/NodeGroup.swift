@@ -34,6 +34,7 @@ final class NodeGroup {
     private(set) var health: NodeHealth
     private(set) var clocks: ClockMonitor
     var onReady: () -> Void = {}
+    var onPossibleLoss: () -> Void = {}
 
     private let timers: any TimerScheduler
     private let connectTimeout: Duration
@@ -56,7 +57,9 @@ final class NodeGroup {
             quorum, maximumSkew: configuration.maximumClockSkew, driftFactor: configuration.driftFactor,
             memory: configuration.maximumTTL * (1 + configuration.driftFactor), origin: timers.now)
         for node in nodes {
-            node.onEvent = { [label = node.label] in report(.node(label, $0)) }
+            node.onEvent = { [weak self, label = node.label] event in
+                if event == .mayHaveLostLeases { self?.onPossibleLoss() } else { report(.node(label, event)) }
+            }
         }
     }
 
@@ -124,6 +127,7 @@ final class NodeGroup {
 
     /// Turns an answer to an acquire into a vote. A grant counts as a failure if the node's clock is off.
     func vote(in response: NodeResponse, of node: Int, times: LockTimes) -> NodeResponse {
+        if response.isDeferral { return response }
         var vote = response
         if response.acquireOutcome == .won,
             let skew = clocks.skew(of: node) ?? clocks.step(of: node, beyond: times.drift, at: timers.now)
@@ -182,6 +186,11 @@ final class NodeGroup {
             // The retry gets its own deadline, because detecting a silent connection uses up the whole first timeout.
             self.send(.ping, to: node, deadline: self.timers.now + self.connectTimeout, completion: completion)
         }
+    }
+
+    /// Only a lone node has anything to write back.
+    func writeBack(within limit: Duration, completion: @escaping () -> Void) {
+        nodes[0].writeBack(deadline: timers.now + limit, completion: completion)
     }
 
     /// Lets requests that were sent finish until `deadline`.

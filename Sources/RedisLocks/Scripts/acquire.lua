@@ -3,7 +3,8 @@
 -- KEYS  n names; where the tokens are: a sequence, or lanes; the boot record (with the guard off any key of the same slot: it is not
 --       used)
 -- ARGV  1 owner, 2 T, the last token of the block that the client proposes to each of several nodes; 0: this server issues them,
---       3 ttl ms, 4 block (1 ... 1000; 0 asks only the guard), 5 guard ms (0 = off: the boot record is neither read nor written),
+--       3 ttl ms, 4 block (1 ... 1000; 0 asks only the guard), 5 guard ms (0 = off: the boot record is neither read nor written;
+--       -1: only the pause in the boot record applies; less: the client knows of a pause of that many ms, and the record is not read),
 --       6 run_id of this server process, 7 durable (0 or 1: the server writes with appendfsync always),
 --       8 ... with T the lane of each name (0 ... 1023); else how long an idle sequence is kept, in ms (0: for ever)
 -- Reply {status, T, ms, server us}; T is a decimal string, '' where there is none
@@ -34,8 +35,12 @@ if guard > 0 then
     redis.call('HSET', record, 'kept', ARGV[6])              -- tells those who only look that this process votes
   end
   if ms - since < guard then return {-1, '', guard - (ms - since), us} end
-  if ARGV[4] == '0' then return end
+elseif guard < 0 then
+  local left = guard < -1 and -guard or (tonumber(redis.call('HMGET', KEYS[n + 2], 'pause_end')[1]) or 0) - (us - us % 1000) / 1000
+  -- An end that is further away than any pause is long belongs to another clock.
+  if left > 0 and left <= 65000 then return {-1, '', left, us} end
 end
+if ARGV[4] == '0' then return end
 
 -- The short path: one free name and one token. It does what the full logic below would, and leaves all else to that: also errors, such
 -- as those of servers before 6.2, which know neither GT nor NOMKSTREAM. It reads the name first, so that a user who could not release

@@ -6,7 +6,7 @@ import RedisLocks
 /// clock.
 ///
 /// Like every node, it is used only on the reactor.
-final class InMemoryNode: LockNode {
+final class InMemoryNode: MasterNode {
     private struct Pending {
         let completion: (NodeResponse, ClockReading?) -> Void
         let submitted: Instant
@@ -38,6 +38,7 @@ final class InMemoryNode: LockNode {
     var onEvent: ((NodeEvent) -> Void)?
     var label: String { server.label }
     var isDurable: Bool { server.isDurable }
+    let isCluster: Bool? = false
     var onChange: ((NodeChange) -> Void)?
     private var isTracking = false
     private var isAskedToWatch = false
@@ -96,9 +97,7 @@ final class InMemoryNode: LockNode {
 
     // MARK: Requests
 
-    func send(
-        _ request: NodeRequest, deadline: Instant, completion: @escaping (NodeResponse, ClockReading?) -> Void
-    ) {
+    func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
         lastRequest += 1
         pending[lastRequest] = Pending(completion: completion, submitted: time.now)
         if isClosing { return fail(lastRequest, .notApplied, .unreachable("closed")) }

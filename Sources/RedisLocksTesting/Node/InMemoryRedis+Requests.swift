@@ -108,9 +108,9 @@ extension InMemoryRedis {
 
     private mutating func initialize(isForced: Bool, at now: WallTime) -> NodeReply {
         if let key = tokensKey(at: now), !isForced { return .holdsTokens(key) }
-        set(
-            Array(keyspace.bootKey.utf8),
-            to: Entry(.hash([Array("rid".utf8): runID, Array("since".utf8): Array("0".utf8)])))
+        let bootKey: [UInt8] = Array(keyspace.bootKey.utf8)
+        let fields: [[UInt8]: [UInt8]] = [Boot.process: runID, Boot.since: Array("0".utf8)]
+        set(bootKey, to: Entry(.hash(fields.merging((try? hash(bootKey, at: now)) ?? [:]) { new, _ in new })))
         return .initialized
     }
 

@@ -188,7 +188,8 @@ extension InMemoryRedis {
     mutating func quarantine(
         _ request: AcquireRequest, runID: [UInt8], at now: WallTime
     ) throws(ScriptError) -> Int64? {
-        guard request.guardTime > 0 else { return nil }
+        let guardArgument: Int64 = request.guardArgument(forProcess: processID.hashValue)
+        guard guardArgument > 0 else { return guardArgument < 0 ? try pause(guardArgument, at: now) : nil }
         let key = Array(keyspace.bootKey.utf8)
         let boot = try hash(key, at: now)
         let isSameProcess = boot[Boot.process] == runID
@@ -212,6 +213,8 @@ enum Boot {
     static let since = Array("since".utf8)
     /// The run_id of a durable server after a restart. The new process keeps voting with the earlier record.
     static let kept = Array("kept".utf8)
+    static let state = Array("state".utf8)
+    static let pauseEnd = Array("pause_end".utf8)
 }
 
 /// The number conversions of Lua 5.1.

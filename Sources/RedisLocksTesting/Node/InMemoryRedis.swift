@@ -46,6 +46,8 @@ package struct InMemoryRedis: Sendable, Equatable {
 
     /// 40 hexadecimal digits that change with every start of the process.
     package var runID: [UInt8]
+    /// `master_replid2` of a server that was promoted.
+    package var promotion: String = ""
     /// When the process started, by its own wall clock. INFO counts the uptime from this time.
     package var started = WallTime(microseconds: 0)
     /// The channels that have a subscriber.

@@ -21,6 +21,8 @@ public final class InMemoryServer: Sendable {
         var clockOffset: Duration = .zero
         var isDurable = false
         var restarts = 0
+        /// `nil` for the first process, which has been running for long.
+        var restarted: Instant?
         var lastConnection = 0
         var received: [RequestKind: Int] = [:]
         var tellsOfChanges = true
@@ -117,8 +119,8 @@ public final class InMemoryServer: Sendable {
 
     /// Simulates a restart without persistence, in which the server loses all locks and fencing tokens.
     ///
-    /// The server's connections break, and it gets a new `run_id`. If the restart guard is on, the server goes into
-    /// quarantine.
+    /// The server's connections break, and it gets a new `run_id`. As in production, its clients then get no lock until
+    /// all earlier leases must have ended, which takes about 12 s on the test bed's clock.
     public func forgetEverything() {
         restart { state in
             // A real restart takes long enough for the clock to pass the tokens that the server has issued. No time
@@ -136,8 +138,8 @@ public final class InMemoryServer: Sendable {
 
     /// Simulates a restart in which the server keeps its data.
     ///
-    /// The server's connections break, and it gets a new `run_id`. If the restart guard is on, the server goes into
-    /// quarantine unless ``isDurable`` is `true`.
+    /// The server's connections break, and it gets a new `run_id`. Its clients then pause as after ``forgetEverything()``,
+    /// unless ``isDurable`` is `true`.
     public func restart() {
         restart { _ in }
     }
@@ -145,6 +147,7 @@ public final class InMemoryServer: Sendable {
     private func restart(_ body: (inout State) -> Void) {
         state.withLock { state in
             state.restarts += 1
+            state.restarted = time.now
             state.isPaused = false
             state.redis.runID = Self.runID(server: index, start: state.restarts)
             body(&state)
@@ -156,7 +159,7 @@ public final class InMemoryServer: Sendable {
 
     /// Whether the client treats this server as durable, like one that runs with `appendfsync always`.
     ///
-    /// The default is `false`. Set it to `true` if the restart guard should not put the server in quarantine after
+    /// The default is `false`. Set it to `true` if the restart guard should not make the server pause after
     /// ``restart()``.
     public var isDurable: Bool {
         get { state.withLock { $0.isDurable } }
@@ -308,6 +311,12 @@ extension InMemoryServer {
     private func wallTime(_ state: borrowing State) -> WallTime {
         let (seconds, attoseconds) = (time.now - start + state.clockOffset).components
         return WallTime(microseconds: Self.epoch + seconds * 1_000_000 + attoseconds / 1_000_000_000_000)
+    }
+
+    var process: ServerProcess {
+        state.withLock {
+            ServerProcess($0.redis.processID, uptime: .zero, at: $0.restarted ?? start - .seconds(86_400))
+        }
     }
 
     // MARK: For its connections, on the reactor

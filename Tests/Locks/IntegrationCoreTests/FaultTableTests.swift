@@ -31,7 +31,7 @@ import Testing
         }
 
         @Test(
-            "Without the failover guard, two clients hold the lock, unless it reached the promoted replica",
+            "Without any guard, two clients hold the lock, unless it reached the promoted replica",
             arguments: Fault.allCases)
         func unguarded(_ fault: Fault) async throws {
             let result = try await Self.run(fault, .unsafeOff)
@@ -47,7 +47,8 @@ import Testing
             return try await RedisTestGroup.with(options) { group in
                 // Makes the servers appear to have been up for longer than a pause.
                 try await group.jumpClocks(by: .seconds(100))
-                let configuration = RedisLocks.Configuration.guarded(failoverGuard)
+                var configuration = RedisLocks.Configuration.guarded(failoverGuard)
+                if failoverGuard == .unsafeOff { configuration.restartGuard = .unsafeOff }
                 return try await RedisLocks.with(.node(group.url), configuration: configuration) { old in
                     try await old.initialize()
                     try await group.waitForReplicas()

@@ -8,7 +8,7 @@ import Testing
 @Suite("A lock on one Redis server", .timeLimit(.minutes(5)))
 struct LockTests {
     @Test(
-        "A lease is a key with the lock's name, an owner value and an expiry, and its release leaves only the last token"
+        "A lease is a key with the lock's name, an owner value and an expiry, and its release leaves only the last token and the boot record"
     )
     func keys() async throws {
         try await withLocks { server, locks in
@@ -23,7 +23,7 @@ struct LockTests {
             try await lease.release()
             #expect(try server.command("EXISTS", "seat:A12") == "0")
             #expect(!lease.isValid && lease.remaining == .zero)
-            #expect(try server.command("KEYS", "*") == Keyspace.unprefixed.sequenceKey)
+            #expect(try server.command("DBSIZE") == "2" && server.command("EXISTS", Keyspace.unprefixed.bootKey) == "1")
             #expect(try server.command("PTTL", Keyspace.unprefixed.sequenceKey) == "-1")
         }
     }
@@ -38,12 +38,12 @@ struct LockTests {
                 try await locks.withLock("counted") { _ in }
             }
             let after = try server.commandCounts()
-            for (command, each) in ["evalsha": 2, "time": 1, "get": 2, "xadd": 1, "set": 1, "del": 1] {
+            for (command, each) in ["evalsha": 2, "time": 1, "hmget": 1, "get": 2, "xadd": 1, "set": 1, "del": 1] {
                 #expect(after[command, default: 0] - before[command, default: 0] == 50 * each, "\(command)")
             }
             #expect(after["eval", default: 0] == before["eval", default: 0])
             // The server also counts the commands that scripts call. No other command may have been sent.
-            let inner: Set = ["evalsha", "time", "set", "xadd", "get", "del", "info"]
+            let inner: Set = ["evalsha", "time", "hmget", "set", "xadd", "get", "del", "info"]
             for (command, count) in after where !inner.contains(command) {
                 #expect(count == before[command, default: 0], "\(command)")
             }
@@ -166,13 +166,14 @@ struct LockTests {
     func cluster() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["cluster-enabled yes", "cluster-port \(try LoopbackPort.findFree())"]
-        try await withLocks(options, configuration: .renewing) { server, locks in
+        let configuration = RedisLocks.Configuration.renewing.with { $0.failoverGuard = .unsafeOff }
+        try await withLocks(options, configuration: configuration) { server, locks in
             try server.command("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
             try await locks.connect()
             // The server takes a moment to serve its slots.
             let lease = try await locks.acquire("x", wait: .upTo(.seconds(60)))
             #expect(await isRenewed(lease.events))
-            try await RedisLocks.with(.node(server.url), configuration: .patient) { other in
+            try await RedisLocks.with(.node(server.url), configuration: configuration) { other in
                 let status = try await other.status(of: "x")
                 #expect(status.nodes[0].fence == lease.fencingToken)
             }

@@ -67,7 +67,7 @@ struct LoadTests {
             let stillValid = leases.count { $0.isValid }
             #expect(stillValid == 1000)
             for lease in leases { try await lease.release() }
-            #expect(try server.command("DBSIZE") == "1", "only the token sequence may remain")
+            #expect(try server.command("DBSIZE") == "2", "only the token sequence and the boot record may remain")
         }
     }
 

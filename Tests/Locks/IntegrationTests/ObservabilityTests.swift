@@ -184,15 +184,17 @@ struct ObservabilityTests {
     }
 
     @Test(
-        "The log warns once about a server that would lose its locks in a restart, but not if it has an append-only file"
+        "Without the restart guard, the log warns once about a server that has no append-only file"
     )
     func caveat() async throws {
-        for keepsLog in [false, true] {
+        for (keepsLog, isGuarded) in [(false, false), (true, false), (false, true)] {
             let handler = InMemoryLogHandler()
             let logger = Logger(label: "test", factory: { _ in handler })
             try await RedisTestServer.with { server in
                 _ = try server.command("CONFIG", "SET", "appendonly", keepsLog ? "yes" : "no")
-                try await RedisLocks.with(.node(server.url), configuration: .patient, logger: logger) { locks in
+                try await RedisLocks.with(
+                    .node(server.url), configuration: isGuarded ? .patient : .withoutPause, logger: logger
+                ) { locks in
                     for _ in 0..<2 {
                         try await locks.withLock("x", ttl: .seconds(60)) { _ in }
                         _ = try server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
@@ -203,7 +205,8 @@ struct ObservabilityTests {
                     }
                 }
             }
-            #expect(handler.entries.count { $0.message == "Lock node with a caveat" } == (keepsLog ? 0 : 1))
+            #expect(
+                handler.entries.count { $0.message == "Lock node with a caveat" } == (keepsLog || isGuarded ? 0 : 1))
         }
     }
 

@@ -109,7 +109,8 @@ struct RefusalTests {
     @Test("A waiter survives a failover, and gets the lock when the replica is promoted")
     func failover() async throws {
         let log = InMemoryLogHandler()
-        try await withLocks(logger: Logger(label: "test", factory: { _ in log })) { server, locks in
+        try await withLocks(configuration: .withoutPause, logger: Logger(label: "test", factory: { _ in log })) {
+            server, locks in
             // Nothing listens on that port, so the replica keeps its data.
             _ = try server.command("REPLICAOF", "127.0.0.1", "1")
             async let waiting = locks.acquire("x", wait: .upTo(.seconds(60)))
@@ -128,7 +129,7 @@ struct RefusalTests {
         try await RedisTestServer.with { old in
             try await RedisTestServer.with { new in
                 try await FaultProxy.with(to: old.port) { proxy in
-                    try await RedisLocks.with(.node(proxy.url), configuration: .patient) { locks in
+                    try await RedisLocks.with(.node(proxy.url), configuration: .withoutPause) { locks in
                         for server in [old, new] { try server.command("SET", "x", "foreign", "PX", "600000") }
                         async let waiting = locks.acquire("x", eachTimeFor: patience)
                         try await old.waitUntilRegistered()
@@ -147,7 +148,8 @@ struct RefusalTests {
     @Test("A waiter notices that its master has become a replica, although the replica keeps replying \"held\"")
     func demotedWhileWaiting() async throws {
         let log = InMemoryLogHandler()
-        try await withLocks(logger: Logger(label: "test", factory: { _ in log })) { demoted, locks in
+        try await withLocks(configuration: .withoutPause, logger: Logger(label: "test", factory: { _ in log })) {
+            demoted, locks in
             _ = try demoted.command("SET", "x", "foreign")
             try await locks.connect()
             async let waiting = locks.acquire("x", wait: .upTo(.seconds(60)))

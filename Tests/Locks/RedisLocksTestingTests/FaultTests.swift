@@ -44,6 +44,7 @@ struct FaultTests {
     @Test("An abandoned attempt leaves no lock on a paused server after the server resumes")
     func pausedServer() async throws {
         try await LockTestBed.with { bed in
+            try await bed.locks.connect()
             bed.nodes[0].pause()
             let result = await code {
                 try await bed.advanceUntilDone { try await bed.locks.acquire("job", wait: .upTo(.seconds(3))) }
@@ -90,7 +91,9 @@ struct FaultTests {
 
     @Test("Tokens keep increasing after a server has lost its data, even if the clock has not moved")
     func tokensAfterRestart() async throws {
-        try await LockTestBed.with { bed in
+        var configuration = RedisLocks.Configuration()
+        configuration.restartGuard = .unsafeOff
+        try await LockTestBed.with(configuration: configuration) { bed in
             var tokens: [Int64] = []
             for turn in 0..<6 {
                 if turn == 3 { bed.nodes[0].forgetEverything() }

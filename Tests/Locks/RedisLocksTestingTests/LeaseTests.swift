@@ -107,7 +107,7 @@ struct LeaseTests {
             #expect((7000...10_000).contains(bed.nodes[0].requestCount(.extend)))
             for lease in leases { try await lease.release() }
             let keys = bed.nodes[0].withRedis { redis, now in redis.keys(at: now).count }
-            #expect(keys == 1, "only the token sequence may remain")
+            #expect(keys == 2, "only the token sequence and the boot record may remain")
         }
     }
 
@@ -165,7 +165,7 @@ struct LeaseTests {
             bed.nodes[0].forgetEverything()
             await bed.advance(by: .seconds(4))
             #expect(await lease.lost() == .taken)
-            let next = try await bed.locks.acquire("job")
+            let next = try await bed.advanceUntilDone { try await bed.locks.acquire("job") }
             #expect(next.fencingToken > lease.fencingToken)
             try await next.release()
         }

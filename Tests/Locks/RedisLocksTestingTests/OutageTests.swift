@@ -107,8 +107,8 @@ struct OutageTests {
             bed.nodes[0].pause()
             if forgets { bed.nodes[0].forgetEverything() } else { bed.nodes[0].restart() }
             let start = bed.now
-            let lease = try await bed.advanceUntilDone { try await bed.locks.acquireIfAvailable("job") }
-            #expect(lease != nil)
+            let status = try await bed.advanceUntilDone { try await bed.locks.status(of: "job") }
+            #expect(status.nodes[0].state == .free)
             #expect(bed.now == start)
         }
     }

@@ -155,6 +155,7 @@ struct PushTests {
     func reconnect() async throws {
         try await LockTestBed.with { bed in
             let node = bed.nodes[0]
+            node.isDurable = true
             bed.hold("job", for: .seconds(60))
             async let waiting = bed.locks.acquire("job")
             await bed.advance(by: .seconds(1))

@@ -223,10 +223,11 @@ struct QuorumGuardTests {
         }
     }
 
-    @Test("With one node, the restart guard is off unless it is turned on explicitly")
+    @Test("A single node that has restarted grants nothing, unless the restart guard is turned off")
     func loneNode() async throws {
         for (restartGuard, expected) in [
-            (RedisLocks.Configuration.RestartGuard.automatic, LockError.Code?.none), (.on, .quorumUnreachable),
+            (RedisLocks.Configuration.RestartGuard.unsafeOff, LockError.Code?.none), (.on, .quorumUnreachable),
+            (.automatic, .quorumUnreachable),
         ] {
             try await LockTestBed.with(configuration: Self.configuration(restartGuard)) { bed in
                 try await bed.locks.acquire("job").release()

@@ -107,7 +107,7 @@ struct LossTests {
     func forgetfulRedis() async throws {
         try await RedisTestServer.with { redis in
             try await withStore { store in
-                let locks = try RedisLocks(.node(redis.url), configuration: .patient)
+                let locks = try RedisLocks(.node(redis.url), configuration: .withoutPause)
                 var configuration = ReservationService.Configuration()
                 var options = Strategy.LockOptions()
                 options.ttl = .seconds(60)

@@ -54,7 +54,7 @@ final class RawAttempt: @unchecked Sendable {
         guard !isOver else { return }
         switch action {
         case .wait, .tellLease, .release: break
-        case .askAgain, .askLater:
+        case .askAgain, .askLater, .askWhenReady:
             machine.restart(at: task.client.now)
             ask()
         case .granted(let top, let deadline):

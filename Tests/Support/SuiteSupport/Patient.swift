@@ -28,6 +28,9 @@ extension RedisLocks.Configuration {
         return configuration
     }
 
+    /// For tests that restart a server, and are not about the minute for which it would then pause.
+    package static var withoutPause: RedisLocks.Configuration { patient.with { $0.restartGuard = .unsafeOff } }
+
     /// For tests that wait for a renewal, or for a request to time out.
     package static var renewing: RedisLocks.Configuration {
         patient.with {

@@ -92,6 +92,7 @@ private final class FakeLockSession {
     private let runID: String
     private var scripts = LoadedScripts()
     private var withheld: [String] = []
+    private static let refusal: String = "-NOPERM this node runs only the scripts of a single lock\r\n"
 
     init(
         _ connection: FakePeerConnection, _ options: FakeLockNode.Options, _ log: FakeLockLog,
@@ -114,6 +115,11 @@ private final class FakeLockSession {
             let command = try connection.readCommand()
             // The handshake ends with the last script.
             if scripts.count >= 3 { log.add(verb: command[0]) }
+            // The boot record is read on each new connection, which must not release a late reply.
+            if !withheld.isEmpty, scripts.index(calledBy: command) == 3 {
+                withheld.append(Self.refusal)
+                continue
+            }
             for reply in withheld { try connection.send(reply) }
             withheld = []
             if command[0] == "EVALSHA" || command[0] == "EVAL" {
@@ -143,7 +149,7 @@ private final class FakeLockSession {
         let index = scripts.index(calledBy: command)
         guard let index, let script = FakeLockNode.Script(rawValue: index), let keys = Int(command[2]) else {
             // A client with unanswered requests probes for batching. It is refused, and goes on sending them one by one.
-            return try connection.send("-NOPERM this node runs only the scripts of a single lock\r\n")
+            return try connection.send(Self.refusal)
         }
         let request = FakeLockNode.Request(
             script: script, owner: command[3 + keys], connection: connection.index, isBySource: isBySource)

@@ -72,7 +72,7 @@ extension LockEngine {
     /// How many socket writes the current connections have made.
     var writeCount: Int {
         (session?.context.nodes.nodes ?? []).reduce(0) {
-            $0 + (((($1 as? ClusterNode)?.shards.seed ?? $1) as? RedisLockNode)?.connection.link?.writeCount ?? 0)
+            $0 + (((($1 as? RestartAwareNode)?.node ?? $1) as? RedisLockNode)?.connection.link?.writeCount ?? 0)
         }
     }
 }

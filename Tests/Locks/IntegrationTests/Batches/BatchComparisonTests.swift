@@ -21,8 +21,11 @@ struct BatchComparisonTests {
     @Test(arguments: [false, true], [false, true])
     func randomTurns(hasLanes: Bool, hasRestartGuard: Bool) async throws {
         try await RedisTestQuorum.with(.init(count: 2)) { quorum in
-            try await NodeRig.with(quorum.urls[0]) { batching in
-                try await NodeRig.with(quorum.urls[1], configuration: .patient.with { $0.batchesRequests = false }) {
+            // The requests bring their own guard.
+            let configuration = RedisLocks.Configuration.patient.with { $0.restartGuard = .unsafeOff }
+            try await NodeRig.with(quorum.urls[0], configuration: configuration) { batching in
+                try await NodeRig.with(quorum.urls[1], configuration: configuration.with { $0.batchesRequests = false })
+                {
                     try await expectAlike(
                         batching, $0, on: quorum.servers, hasLanes: hasLanes, guardTime: hasRestartGuard ? 600_000 : 0)
                 }

@@ -190,11 +190,28 @@ struct BatchTests {
         }
     }
 
+    @Test("A batch grants nothing during the pause after a restart")
+    func pause() async throws {
+        try await RedisTestServer.with { server in
+            try await NodeRig.with(server.url) { rig in
+                try server.restartEmpty()
+                while await rig.turn([.ping]) != [.reply(.pong)], !Task.isCancelled {}
+                try await waitUntil("the requests share a script again") {
+                    try await server.scripts {
+                        let responses = await rig.turn(NodeRequest.acquires(10))
+                        #expect(
+                            responses.allSatisfy { if case .quarantined = $0.acquireOutcome { true } else { false } })
+                    } == 1
+                }
+            }
+        }
+    }
+
     @Test("Requests to a Cluster are not batched, even if their names share a hash tag")
     func cluster() async throws {
         try await RedisTestCluster.with(.init()) { cluster in
             let master = try cluster.master(of: "{hall}")
-            try await NodeRig.with(master.url) { rig in
+            try await NodeRig.with(master.url, configuration: .unguarded) { rig in
                 _ = await rig.turn(NodeRequest.acquires(10, of: "{hall}:warm"))
                 let count = try await master.scripts {
                     #expect(await rig.turn(NodeRequest.acquires(10, of: "{hall}")).compactMap(\.token).count == 10)

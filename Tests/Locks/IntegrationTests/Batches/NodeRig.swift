@@ -37,6 +37,8 @@ actor NodeRig {
     /// Connects, and sends enough requests to make the node run its sharding probe.
     func warmUp() async {
         while await turn([.ping]) != [.reply(.pong)], !Task.isCancelled {}
+        // A server that has just started would defer the first acquires.
+        if node is RestartAwareNode { _ = await turn([.initialize(isForced: true)]) }
         _ = await turn((0..<8).map { .release("\(prefix)seat:warm:\($0)", by: 0) })
     }
 

@@ -137,10 +137,10 @@ struct GuardSetUpTests {
         }
     }
 
-    @Test("A plain address with replicas is unguarded by default, and the log warns of the risk")
+    @Test("A plain address sends no WAIT by default, and the log warns of its replicas if no guard is on")
     func plainAddress() async throws {
         try await RedisTestGroup.with { group in
-            let caveat = try await entry("Lock node with a caveat", of: group.url, .patient)
+            let caveat = try await entry("Lock node with a caveat", of: group.url, .withoutPause)
             #expect("\(caveat.metadata)".contains("`failoverGuard`"))
             try group.master.command("CONFIG", "RESETSTAT")
             try await RedisLocks.with(.node(group.url), configuration: .patient) { locks in

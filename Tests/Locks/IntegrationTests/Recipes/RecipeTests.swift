@@ -133,7 +133,7 @@ struct RecipeTests {
             let store = process.store
             _ = try await bed.advanceUntilDone { await store.changes.wait { store.writes > 1 } }
             bed.nodes[0].forgetEverything()
-            try await moveFence(of: process, aheadBy: Self.hourInMicroseconds)
+            try await bed.advanceUntilDone { try await moveFence(of: process, aheadBy: Self.hourInMicroseconds) }
             let before = store.writes
             _ = try await bed.advanceUntilDone { await store.changes.wait { store.writes > before + 5 } }
             #expect((1...2).contains(store.attempts - store.writes))

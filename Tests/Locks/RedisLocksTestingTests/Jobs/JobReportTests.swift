@@ -201,7 +201,7 @@ struct JobReportTests {
             let only = try process(test)
             await bed.advance(by: .seconds(590))
             if isLost {
-                bed.nodes[0].forgetEverything()
+                bed.nodes[0].withRedis { redis, _ in redis.flush() }
                 bed.hold("job", for: .seconds(140))
             } else {
                 bed.nodes[0].inject(.unreachable)

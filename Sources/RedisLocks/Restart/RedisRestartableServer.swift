@@ -1,0 +1,119 @@
+import Hiredis
+import Reactor
+
+/// The automatic restart guard's commands, on the connection of one ``RedisLockNode``.
+final class RedisRestartableServer: RestartableServer, WatchedPrimary {
+    static let recordScript = RedisScript(source: LockScripts.bootRecord)
+    private static let restoreScript = RedisScript(source: LockScripts.restoreJob)
+
+    private let node: RedisLockNode
+    private let takesLocks: Bool
+    private var facts: ServerFacts { node.server.facts }
+
+    init(_ node: RedisLockNode, takesLocks: Bool) {
+        self.node = node
+        self.takesLocks = takesLocks
+    }
+
+    var process: ServerProcess? { node.process }
+    var lastResponse: Instant? { node.connection.lastReply }
+
+    var isUrgent: () -> Bool {
+        get { node.connection.isUrgent }
+        set { node.connection.isUrgent = newValue }
+    }
+
+    // MARK: Records
+
+    func exchangeRecord(
+        _ change: BootRecord.Change?, deadline: Instant,
+        completion: @escaping (Result<BootRecord.Reading, NodeFailure>) -> Void
+    ) {
+        let key: String = node.keyspace.bootKey
+        guard takesLocks else {
+            // Such a user may lack the right to run a script on the record.
+            let commands: [RedisCommand] = [RedisCommand("HMGET", key, "state", "pause_end"), RedisCommand("TIME")]
+            node.connection.submit(commands, deadline: deadline) { [self] results in
+                completion(
+                    reply(results[0]).flatMap { fields in reply(results[1]).flatMap { Self.reading(fields, $0) } })
+            }
+            return
+        }
+        let arguments: [String] = change.map { [$0.expected, $0.state, "\($0.pauseEnd)"] } ?? []
+        let call = RedisScriptCall(Self.recordScript, keys: [key], arguments: arguments)
+        node.connection.evaluate(call, deadline: deadline) { [self] result in
+            completion(reply(result).flatMap { Self.reading($0.array?.first, $0.array?.last) })
+        }
+    }
+
+    private static func reading(_ fields: RedisValue?, _ time: RedisValue?) -> Result<BootRecord.Reading, NodeFailure> {
+        guard let fields = fields?.array, fields.count == 2, let now = time.flatMap(ScriptReply.time) else {
+            return .failure(NodeFailure(.permanent, NodeFailure.nonsense.outcome))
+        }
+        return .success(
+            BootRecord.Reading(state: fields[0].string ?? "", pauseEnd: fields[1].string ?? "", now: now / 1000))
+    }
+
+    func restore(_ job: RememberedJob, deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
+        let call = RedisScriptCall(
+            Self.restoreScript, keys: [Keyspace.occurrenceKey(of: job.name), Keyspace.attemptKey(of: job.name)],
+            arguments: [job.run ?? "", job.attempt?.record ?? "", "\(job.retention)"])
+        node.connection.evaluate(call, deadline: deadline) { [self] result in
+            completion(node.response(to: result) { _ in .pong }.failure)
+        }
+    }
+
+    func checkDurability(deadline: Instant, completion: @escaping (Bool) -> Void) {
+        guard !node.isDurable, facts.hasAppendOnlyFile == true else {
+            return node.reactor.atEndOfIteration { [node] in completion(node.isDurable) }
+        }
+        node.connection.submit(RedisCommand("CONFIG", "GET", "*appendfsync*"), deadline: deadline) { result in
+            let words: [String] = ((try? result.get())?.array ?? []).compactMap(\.string)
+            let settings: [String] = zip(words, words.dropFirst()).map { "\($0) \($1)" }
+            completion(settings.contains("appendfsync always") && !settings.contains("no-appendfsync-on-rewrite yes"))
+        }
+    }
+
+    /// An error that we do not know is lasting here, because locks must not depend on the record.
+    private func reply(_ result: Result<RedisValue, RedisError>) -> Result<RedisValue, NodeFailure> {
+        guard var failure = node.response(to: result, { _ in .pong }).failure else {
+            return result.mapError { _ in .nonsense }
+        }
+        if case .success(.error(let error)) = result {
+            if error.outcome == .ambiguous || failure.redirection != nil { failure.effect = .permanent }
+        } else {
+            failure.effect = .notApplied
+        }
+        return .failure(failure)
+    }
+
+    // MARK: Replicas
+
+    var replicationAtHandshake: ReplicationReading? { ReplicationReading(facts.info) }
+
+    func readReplication(completion: @escaping (ReplicationReading?) -> Void) {
+        node.connection.submit(RedisCommand("INFO", "replication"), deadline: node.probeDeadline) { result in
+            completion((try? result.get()).flatMap { ReplicationReading(ServerInfo([$0])) })
+        }
+    }
+
+    func identifyAddress(completion: @escaping (String?) -> Void) {
+        node.querier.askMaster([RedisCommand("INFO", "server")]) { result in
+            completion(ServerInfo((try? result.get()) ?? [])["run_id"])
+        }
+    }
+
+    func leave(because reason: String) {
+        node.reconnect(because: RedisError(.connectionLost, "\(node.connection.location) \(reason)."))
+    }
+}
+
+extension ReplicationReading {
+    /// A replica acknowledges its master every second, so a lag of one second is normal.
+    fileprivate init?(_ info: ServerInfo) {
+        guard let role = info["role"] else { return nil }
+        self.init(
+            isMaster: role == "master", promotion: info.promotion, hasHadReplicas: info["repl_backlog_active"] == "1",
+            healthyReplicas: info.replicas.count { $0["state"] == "online" && ["0", "1"].contains($0["lag"] ?? "0") })
+    }
+}

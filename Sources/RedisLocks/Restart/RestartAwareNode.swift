@@ -1,0 +1,218 @@
+import Hiredis
+import Reactor
+
+/// A single server under the automatic restart guard. It grants no lock for a while if there is evidence that a restart
+/// or a promotion may have lost leases.
+package final class RestartAwareNode: MasterNode {
+    package var onEvent: ((NodeEvent) -> Void)?
+
+    let node: any MasterNode
+    private let server: any RestartableServer
+    private let timers: any TimerScheduler
+    private let check: ProcessCheck
+    private let replicas: ReplicaWatch?
+    private var record: BootRecordKeeper { check.record }
+    /// The process of the last handshake, and the last one whose pause was reported.
+    private var lastProcess: ServerProcess.ID?
+    private var reportedPause: ServerProcess.ID?
+    /// When this client's leases end at the latest.
+    private var leasesEnd: Instant
+
+    /// - Parameter timeout: for each request that checks a server process.
+    package init(
+        _ node: any MasterNode, _ server: any RestartableServer, primary: (any WatchedPrimary)?, rules: PauseRules,
+        timeout: Duration, timers: any TimerScheduler
+    ) {
+        self.node = node
+        self.server = server
+        self.timers = timers
+        leasesEnd = timers.now
+        check = ProcessCheck(server, rules: rules, timers: timers, timeout: timeout)
+        replicas = primary.map { ReplicaWatch($0, timers: timers) }
+        check.onRecord = { [weak self] in self?.reportPause(self?.remainingPause) }
+        node.onEvent = { [weak self] in self?.observe($0) }
+        server.isUrgent = { [weak self] in self.map { $0.timers.now < $0.leasesEnd } ?? false }
+    }
+
+    package func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
+        // A plain URL may lead to a Cluster if the user has turned the failover guard off.
+        guard node.isCluster != true else {
+            return node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
+        }
+        switch request {
+        case .acquire(let request): acquire(request, deadline: deadline, completion)
+        case .extend(_, _, let lifetime, _): extend(request, by: lifetime, deadline: deadline, completion)
+        case .ping: ping(deadline: deadline, completion)
+        case .occurrence, .lastRun, .lastAttempt: send(forJob: request, deadline: deadline, completion)
+        case .inspect: inspect(request, deadline: deadline, completion)
+        case .initialize: initialize(request, deadline: deadline, completion)
+        case .release, .raise, .propose, .align, .look, .readQueue, .readHolder, .readOwner, .account, .scan,
+            .breakLock, .findTokens, .checkReplicas:
+            node.send(request, deadline: deadline, completion: completion)
+        }
+    }
+
+    // MARK: Leases
+
+    private func acquire(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
+        guard check.isComplete, remainingDelay == 0 else { return deferAcquire(until: deadline, completion) }
+        noteLease(of: request.ttl)
+        var request: AcquireRequest = request
+        request.checkedProcess = record.view?.processHash
+        request.guardTime =
+            record.view?.isStored == true ? AcquireRequest.recordedPause : remainingPause.map { -max($0, 2) } ?? 0
+        node.send(.acquire(request), deadline: deadline) { [self, lifetime = request.ttl] response, reading in
+            switch response {
+            case .reply(.granted): leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime))
+            case .reply(.quarantined) where request.checkedProcess != server.process?.id.hashValue:
+                return deferAcquire(until: deadline, completion)
+            case .reply(.quarantined(let remaining)): reportPause(remaining)
+            default: break
+            }
+            completion(response, reading)
+        }
+    }
+
+    /// The engine asks again with a new deadline, so that neither the check nor the delay uses up a request's time.
+    private func deferAcquire(until deadline: Instant, _ completion: @escaping Completion) {
+        afterCheck(deadline: deadline, completion) { [self] in completion(.reply(.deferred(remainingDelay)), nil) }
+    }
+
+    private func extend(
+        _ request: NodeRequest, by lifetime: Int64, deadline: Instant, _ completion: @escaping Completion
+    ) {
+        noteLease(of: lifetime)
+        node.send(request, deadline: deadline) { [self] response, reading in
+            if response == .reply(.extended) { leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime)) }
+            completion(response, reading)
+        }
+    }
+
+    private func noteLease(of lifetime: Int64) {
+        record.note(lifetime: lifetime)
+        replicas?.noteActivity()
+    }
+
+    private var remainingPause: Int64? { record.view?.record.remainingPause(at: record.now) }
+
+    private var remainingDelay: Int64 {
+        let left: Int64 = (record.view?.record.opens ?? 0) - record.now
+        return (1...PauseRules.delay).contains(left) ? left : 0
+    }
+
+    private func reportPause(_ remaining: Int64?) {
+        guard let remaining, reportedPause != record.view?.process else { return }
+        reportedPause = record.view?.process
+        onEvent?(.paused(.milliseconds(remaining)))
+    }
+
+    // MARK: Other requests
+
+    private func ping(deadline: Instant, _ completion: @escaping Completion) {
+        node.send(.ping, deadline: deadline) { [self] response, reading in
+            guard response.failure == nil, node.isCluster != true else { return completion(response, reading) }
+            // A failure of the check is left for the first acquire to report.
+            check.wait(until: deadline) { _ in completion(response, reading) }
+        }
+    }
+
+    /// Connects, and waits for the check. `completion` gets a failure instead, which has had no effect.
+    private func afterCheck(deadline: Instant, _ completion: @escaping Completion, _ next: @escaping () -> Void) {
+        let finish: (NodeFailure?) -> Void = { failure in
+            guard let failure else { return next() }
+            let effect: NodeFailure.Effect = failure.effect == .permanent ? .permanent : .notApplied
+            completion(.failure(NodeFailure(effect, failure.outcome)), nil)
+        }
+        node.send(.ping, deadline: deadline) { [self] (response: NodeResponse) in
+            guard response.failure == nil, node.isCluster != true else { return finish(response.failure) }
+            check.wait(until: deadline, completion: finish)
+        }
+    }
+
+    private func send(forJob request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
+        let send: () -> Void = { [self] in
+            node.send(request, deadline: deadline) { [self] response, reading in
+                check.note(response, to: request)
+                completion(response, reading)
+            }
+        }
+        if check.isConnected, check.isCurrent { send() } else { afterCheck(deadline: deadline, completion, send) }
+    }
+
+    private func inspect(_ request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
+        // Another client may have started or lengthened a pause.
+        if record.isCurrent { record.refresh() }
+        node.send(request, deadline: deadline) { [self] response, reading in
+            guard case .reply(.inspected(var inspection)) = response else { return completion(response, reading) }
+            check.wait(until: deadline) { [self] _ in
+                inspection.pause = remainingPause.map { .milliseconds($0) }
+                completion(.reply(.inspected(inspection)), reading)
+            }
+        }
+    }
+
+    private func initialize(_ request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
+        node.send(request, deadline: deadline) { [self] response, reading in
+            guard response == .reply(.initialized), node.isCluster != true else { return completion(response, reading) }
+            record.endPause()
+            check.wait(until: deadline) { completion($0.map(NodeResponse.failure) ?? response, reading) }
+        }
+    }
+
+    // MARK: Connections
+
+    private func observe(_ event: NodeEvent) {
+        onEvent?(event)
+        switch event {
+        case .connected where node.isCluster != true: connected()
+        case .disconnected, .refused:
+            check.isConnected = false
+            replicas?.stop()
+        default: break
+        }
+    }
+
+    private func connected() {
+        check.isConnected = true
+        let process: ServerProcess.ID? = server.process?.id
+        let mayBeNew: Bool = process != lastProcess ?? record.view?.process || process?.runID == ""
+        lastProcess = process
+        record.connected()
+        replicas?.start()
+        if mayBeNew { onEvent?(.mayHaveLostLeases) }
+    }
+
+    package func writeBack(deadline: Instant, completion: @escaping () -> Void) {
+        guard !check.jobs.isEmpty, !check.isConnected || !check.isCurrent else { return completion() }
+        ping(deadline: deadline) { _, _ in completion() }
+    }
+
+    package func close(deadline: Instant, completion: @escaping () -> Void) {
+        check.close()
+        replicas?.stop()
+        node.close(deadline: deadline, completion: completion)
+    }
+
+    // MARK: Forwarding to the node
+
+    package var label: String { node.label }
+    package var isDurable: Bool { node.isDurable }
+    package var isCluster: Bool? { node.isCluster }
+    package var roundTrip: RoundTrip? { node.roundTrip }
+
+    /// A client that remembers jobs reconnects even while it is idle, because a new process may need their records.
+    package var isWanted: () -> Bool {
+        get { node.isWanted }
+        set { node.isWanted = { [weak check] in newValue() || check?.jobs.isEmpty == false } }
+    }
+
+    package var onChange: ((NodeChange) -> Void)? {
+        get { node.onChange }
+        set { node.onChange = newValue }
+    }
+
+    package func hurry() { node.hurry() }
+    package func setWatched(_ isWatched: Bool) { node.setWatched(isWatched) }
+    package func isWatching(_ name: LockName) -> Bool { node.isWatching(name) }
+    package func checkSilence(within wait: Duration, until end: Instant) { node.checkSilence(within: wait, until: end) }
+}

@@ -1,0 +1,53 @@
+import RedisLocks
+
+/// The scripts of the automatic restart guard, ported from the Lua files.
+extension InMemoryRedis {
+    package var processID: ServerProcess.ID {
+        ServerProcess.ID(runID: String(decoding: runID, as: UTF8.self), promotion: promotion)
+    }
+
+    /// BOOT RECORD.
+    package mutating func exchangeRecord(_ change: BootRecord.Change?, at now: WallTime) -> Result<
+        BootRecord.Reading, NodeFailure
+    > {
+        let key: [UInt8] = Array(keyspace.bootKey.utf8)
+        do {
+            if let change, try bootField(Boot.state, at: now) == change.expected {
+                try setField(Boot.state, of: key, to: Array(change.state.utf8), at: now)
+                try setField(Boot.pauseEnd, of: key, to: Array("\(change.pauseEnd)".utf8), at: now)
+            }
+            return .success(
+                BootRecord.Reading(
+                    state: try bootField(Boot.state, at: now), pauseEnd: try bootField(Boot.pauseEnd, at: now),
+                    now: now.milliseconds))
+        } catch {
+            return .failure(NodeFailure(.permanent, .refused(error.line)))
+        }
+    }
+
+    /// The part of ACQUIRE for a negative guard argument. Returns the rest of the pause in ms.
+    func pause(_ guardArgument: Int64, at now: WallTime) throws(ScriptError) -> Int64? {
+        let left: Int64 =
+            guardArgument == AcquireRequest.recordedPause
+            ? (Int64(try bootField(Boot.pauseEnd, at: now)) ?? 0) - now.milliseconds : -guardArgument
+        return (1...BootRecord.farthestPauseEnd).contains(left) ? left : nil
+    }
+
+    private func bootField(_ field: [UInt8], at now: WallTime) throws(ScriptError) -> String {
+        String(decoding: try hash(Array(keyspace.bootKey.utf8), at: now)[field] ?? [], as: UTF8.self)
+    }
+
+    /// RESTORE JOB.
+    package mutating func restore(_ job: RememberedJob, at now: WallTime) {
+        let runKey: [UInt8] = Array(Keyspace.occurrenceKey(of: job.name).utf8)
+        let kept = LockStatus.Run(record: String(decoding: (try? get(runKey, at: now)) ?? [], as: UTF8.self))
+        if let text = job.run, let run = LockStatus.Run(record: text), run.occurrence > kept?.occurrence ?? -1 {
+            set(runKey, Array(text.utf8), expiringIn: job.retention, at: now)
+        }
+        let attemptKey: [UInt8] = Array(Keyspace.attemptKey(of: job.name).utf8)
+        let rank: (RunAttempt?) -> Int64 = { $0.map { 2 * $0.started + ($0.result == .unfinished ? 0 : 1) } ?? -1 }
+        if let attempt = job.attempt, rank(attempt) > rank((try? get(attemptKey, at: now)).flatMap(RunAttempt.init)) {
+            set(attemptKey, Array(attempt.record.utf8), expiringIn: job.retention, at: now)
+        }
+    }
+}

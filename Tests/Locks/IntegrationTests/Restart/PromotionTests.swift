@@ -1,0 +1,72 @@
+import RedisLocks
+import TestSupport
+import Testing
+
+@Suite("One address whose replica is promoted, by default", .timeLimit(.minutes(5)))
+struct PromotionTests {
+    private func withPair(_ body: (RedisTestServer, RedisTestServer, FaultProxy) async throws -> Void) async throws {
+        var options = RedisTestServer.Options()
+        options.configuration = ["repl-diskless-sync-delay 0"]
+        try await RedisTestServer.with(options) { primary in
+            options.replicaOf = primary
+            try await RedisTestServer.with(options) { replica in
+                try await primary.waitForReplicas(1)
+                try await FaultProxy.with(to: primary.port) { try await body(primary, replica, $0) }
+            }
+        }
+    }
+
+    @Test("A holder leaves an old primary that stays up, and the new one pauses")
+    func oldPrimaryStays() async throws {
+        try await withPair { _, replica, address in
+            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+                try await locks.connect()
+                try replica.command("REPLICAOF", "NO", "ONE")
+                let lease = try await locks.acquire("a")
+                address.lead(to: replica.port)
+                #expect(try await stranger(at: address.url) == .paused)
+                #expect(await lease.lost() == .taken)
+                #expect(try await locks.attempt("a").attempt == .paused)
+            }
+        }
+    }
+
+    @Test("An idle client leaves it, too")
+    func idleClient() async throws {
+        try await withPair { primary, replica, address in
+            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+                try await locks.connect()
+                try replica.command("REPLICAOF", "NO", "ONE")
+                address.lead(to: replica.port)
+                try await waitUntil("the client has left") { try primary.info("clients")["connected_clients"] == "1" }
+                #expect(try await locks.attempt("a").attempt == .paused)
+            }
+        }
+    }
+
+    @Test("The death of a replica stops nothing, and no lock waits for a replica")
+    func deadReplica() async throws {
+        try await withPair { _, replica, address in
+            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+                let lease = try await locks.acquire("a")
+                try replica.kill()
+                try await waitUntil("the client has asked the address") { address.seen.connections > 2 }
+                #expect(try await locks.attempt("b").attempt == .granted)
+                try await lease.release()
+                #expect(!address.seen.requests.contains { $0.arguments[0] == "WAIT" })
+            }
+        }
+    }
+
+    @Test("A plain URL of a Cluster is refused, unless a failover guard is chosen")
+    func cluster() async throws {
+        try await RedisTestCluster.with(.init()) { cluster in
+            let url = cluster.shards[0][0].url
+            let error = await #expect(throws: LockError.self) { try await stranger(at: url) }
+            #expect(error?.code == .misconfigured)
+            #expect(["`failoverGuard`", "redis+cluster://"].allSatisfy { error?.message.contains($0) == true })
+            let attempt = try await stranger(at: url, .guarded(.unsafeOff))
+            #expect(attempt == .granted)
+        }
+    }
+}

@@ -1,0 +1,121 @@
+import RedisLocks
+import RedisLocksTesting
+import Testing
+
+@Suite("The pause after a restart, on the test bed's clock", .timeLimit(.minutes(2)))
+struct RestartPauseTests {
+    private func pause(of locks: RedisLocks) async throws -> Duration? {
+        do {
+            try await locks.acquire("probe", wait: .zero).release()
+            return nil
+        } catch {
+            guard let pause = error.remainingPause else { throw error }
+            return pause
+        }
+    }
+
+    @Test("The pause covers the default ttl and its margins, and counts from the restart", arguments: [false, true])
+    func length(keepsData: Bool) async throws {
+        try await LockTestBed.with { bed in
+            try await bed.locks.connect()
+            #expect(try await pause(of: bed.locks) == nil)
+            if keepsData { bed.nodes[0].restart() } else { bed.nodes[0].forgetEverything() }
+            await bed.advance(by: .seconds(2))
+            #expect(try await pause(of: bed.makeClient()) == .milliseconds(10_100))
+            await bed.advance(by: .milliseconds(10_100))
+            #expect(try await pause(of: bed.locks) == nil)
+        }
+    }
+
+    @Test("A call with a long ttl lengthens the next pause, but not the one after it")
+    func longCall() async throws {
+        try await LockTestBed.with { bed in
+            try await bed.locks.acquire("a", ttl: .seconds(60)).release()
+            bed.nodes[0].restart()
+            #expect(try await pause(of: bed.locks) == .milliseconds(62_600))
+            await bed.advance(by: .seconds(63))
+            bed.nodes[0].restart()
+            #expect(try await pause(of: bed.locks) == .milliseconds(12_100))
+        }
+    }
+
+    @Test(
+        "A long ttl counts for as long as its lease is renewed, and is forgotten a while after that",
+        arguments: [false, true])
+    func forgotten(isReleased: Bool) async throws {
+        try await LockTestBed.with { bed in
+            let lease = try await bed.locks.acquire("a", ttl: .seconds(60))
+            if isReleased { try await lease.release() }
+            await bed.advance(by: .seconds(300))
+            #expect(try await pause(of: bed.locks) == nil)
+            bed.nodes[0].restart()
+            #expect(try await pause(of: bed.locks) == .milliseconds(isReleased ? 12_100 : 62_600))
+            #expect(lease.isValid != isReleased)
+        }
+    }
+
+    @Test("No pause is longer than 62.6 s")
+    func limit() async throws {
+        var configuration = RedisLocks.Configuration()
+        (configuration.maximumTTL, configuration.ttl) = (.seconds(600), .seconds(600))
+        try await LockTestBed.with(configuration: configuration) { bed in
+            try await bed.locks.connect()
+            bed.nodes[0].restart()
+            #expect(try await pause(of: bed.locks) == .milliseconds(62_600))
+        }
+    }
+
+    @Test("A durable server pauses only if it has lost its record")
+    func durable() async throws {
+        try await LockTestBed.with { bed in
+            bed.nodes[0].isDurable = true
+            try await bed.locks.connect()
+            bed.nodes[0].restart()
+            #expect(try await pause(of: bed.locks) == nil)
+            bed.nodes[0].forgetEverything()
+            #expect(try await pause(of: bed.locks) != nil)
+        }
+    }
+
+    @Test(
+        "The delay of a server that has just started fails no call, however short its wait",
+        arguments: [LockMode.exclusive, .fair])
+    func startDelay(mode: LockMode) async throws {
+        try await LockTestBed.with { bed in
+            bed.nodes[0].forgetEverything()
+            let (start, clients) = (bed.now, [bed.locks, bed.locks, try bed.makeClient()])
+            try await bed.advanceUntilDone {
+                try await withThrowingDiscardingTaskGroup { group in
+                    group.addTask { try await bed.locks.withLock("alone", as: mode, wait: .zero) { _ in } }
+                    for locks in clients {
+                        group.addTask {
+                            try await locks.withLock("shared", as: mode, wait: .milliseconds(100)) { _ in
+                                #expect(bed.now - start >= .milliseconds(300))
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    @Test(
+        "A job whose time falls into a pause runs afterwards, and one that the crash has interrupted does not run again"
+    )
+    func jobs() async throws {
+        try await LockTestBed.with { bed in
+            _ = try? await bed.locks.runOnce("job", occurrence: 1, ttl: .seconds(60)) { lease in
+                bed.nodes[0].forgetEverything()
+                _ = await lease.lost()
+            }
+            let other = try bed.makeClient()
+            let outcomes = try await bed.advanceUntilDone {
+                [
+                    try await other.runOnce("job", occurrence: 1) { _ in 1 },
+                    try await other.runOnce("job", occurrence: 2) { _ in 2 },
+                ]
+            }
+            #expect(outcomes == [.alreadyDone, .ran(2)])
+        }
+    }
+}

@@ -36,6 +36,14 @@ extension Mutant {
             .oneWitnessTooFew, .witnessOfAnyPredecessor, .witnessUptimeIgnored, .masterUptimeIgnored,
             .fullResyncsIgnored, .grantWithoutSkew, .renewalWithoutSkew, .oneNameRenewsAll:
             [.overlappingLeases]
+        case .noStartDelay, .ownEvidenceIgnored, .firstClientDecides, .lifetimesNotRemembered, .uncheckedProcessGrants,
+            .durableWithoutRecord, .slowReconnection, .storedRecordIgnored, .lifetimeNotRecorded, .pauseNotCarriedOver,
+            .lastResponseIgnored, .promotionWithoutRecordIgnored, .durableDespitePromotion, .noTimeToMove,
+            .replicasNotWatched, .secondPromotionIgnored:
+            [.overlappingLeases]
+        case .noRenewalAfterRestart: [.lossToldLate]
+        case .jobsNotRestored: [.forgottenRun]
+        case .durabilityIgnored: [.stuck]
         case .streamsNotRaised: [.invertedTokens]
         case .askingForgotten: [.lostInVain]
         case .ownLimitOnly, .semaphoreUnderRedlock: [.overCapacity]
@@ -59,7 +67,7 @@ extension Mutant {
         }
     }
 
-    /// The scenario that exposes a mutant of the failover guard or of the Cluster router. It is `nil` for mutants of
+    /// The scenario that exposes a mutant of a guard or of the Cluster router. It is `nil` for mutants of
     /// the engine.
     package var scenario: FailoverScenario? {
         switch self {
@@ -74,6 +82,15 @@ extension Mutant {
         case .masterUptimeIgnored: .restartedSuccessor
         case .fullResyncsIgnored: .resyncBeforePromotion
         case .grantWithoutSkew, .renewalWithoutSkew: .cleanFailover
+        case .noStartDelay, .ownEvidenceIgnored, .firstClientDecides, .lifetimesNotRemembered, .durableWithoutRecord,
+            .slowReconnection, .noRenewalAfterRestart, .jobsNotRestored:
+            .emptyRestart
+        case .uncheckedProcessGrants, .lastResponseIgnored: .switchedAddress
+        case .storedRecordIgnored, .lifetimeNotRecorded, .pauseNotCarriedOver: .snapshotRestart
+        case .durabilityIgnored: .durableRestart
+        case .promotionWithoutRecordIgnored, .durableDespitePromotion, .noTimeToMove: .promotedReplica
+        case .replicasNotWatched: .oldPrimaryStays
+        case .secondPromotionIgnored: .switchBack
         case .streamsNotRaised, .askingForgotten: .movingSlots
         case .oneNameRenewsAll: .shardFailover
         default: nil

@@ -154,6 +154,47 @@ package enum Mutant: String, CaseIterable, Sendable {
     /// The keys of a renewal live for the ttl only.
     case renewalWithoutSkew
 
+    // MARK: The automatic restart guard
+
+    /// A server that has just started grants locks at once.
+    case noStartDelay
+    /// A client does not compare the server with the one that it knew.
+    case ownEvidenceIgnored
+    /// A former client does not add a pause to the record of a stranger.
+    case firstClientDecides
+    /// A client does not bring the lifetimes of the former server's record.
+    case lifetimesNotRemembered
+    /// An acquire may be granted by a process that the client has not checked.
+    case uncheckedProcessGrants
+    /// A durable server does not pause although it has lost its record.
+    case durableWithoutRecord
+    /// A holder reconnects as slowly as any client.
+    case slowReconnection
+    /// A holder waits for its next regular renewal.
+    case noRenewalAfterRestart
+    /// The records of jobs are not written back.
+    case jobsNotRestored
+    /// The record of another process starts no pause.
+    case storedRecordIgnored
+    /// The ttl of a single call does not reach the record.
+    case lifetimeNotRecorded
+    /// A restart ends an unfinished pause.
+    case pauseNotCarriedOver
+    /// A durable server pauses although it lacks nothing.
+    case durabilityIgnored
+    /// The pause counts from the server's start, however long ago that was.
+    case lastResponseIgnored
+    /// A promoted replica that lacks the record counts as a new server.
+    case promotionWithoutRecordIgnored
+    /// A durable replica does not pause after its promotion.
+    case durableDespitePromotion
+    /// A promotion's pause leaves the old primary's clients no time to move.
+    case noTimeToMove
+    /// A client stays with an old primary that has lost its replica.
+    case replicasNotWatched
+    /// A process that keeps its `run_id` does not pause after a promotion.
+    case secondPromotionIgnored
+
     // MARK: Cluster
 
     /// A lease over several hash tags gets the greatest token, and leaves the other streams behind.

@@ -56,7 +56,7 @@ package struct FailoverCampaign: Sendable {
     private func run(seed: UInt64, on reactor: Reactor, adding totals: inout Totals) {
         let world = FailoverSimulation(scenario, seed: seed, isGuarded: isGuarded, on: reactor, isTraced: isTraced)
         defer { world.dismantle() }
-        FaultScript(world).play(scenario)
+        if scenario.isDefaultSetUp { RestartScript(world).play(scenario) } else { FaultScript(world).play(scenario) }
         world.finish()
         let operations = world.log.history.operations
         totals.schedules += 1

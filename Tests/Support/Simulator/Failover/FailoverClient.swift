@@ -35,6 +35,12 @@ final class FailoverClient: @unchecked Sendable {
 
     private func guarded(_ master: SimulatedMaster) -> any MasterNode {
         masters.append(master)
+        if configuration.failoverGuard == .automatic {
+            let address = SimulatedAddress(master, host, groups[0])
+            guard let rules = PauseRules(configuration) else { return master }
+            return RestartAwareNode(
+                master, address, primary: address, rules: rules, timeout: configuration.connectTimeout, timers: host)
+        }
         guard let rules = TermRules(configuration, isDiscovered: true) else { return master }
         return GuardedNode(
             master, master, rules: rules, timeout: configuration.connectTimeout, timers: host, jobs: host)
@@ -52,6 +58,13 @@ final class FailoverClient: @unchecked Sendable {
             }
             preconditionFailure("No server has told of \(address).")
         }
+    }
+
+    /// Records a run of a job, as `runOnce` does before its body.
+    func recordRun(of job: LockName) {
+        var generator = SimulationRandom(seed: 1)
+        let occurrence = Occurrence(name: job, instant: 1, period: 1000, runID: OwnerID(using: &generator))
+        node?.send(.occurrence(occurrence), deadline: host.now + configuration.connectTimeout) { (_: NodeResponse) in }
     }
 
     /// Simulates Sentinel's `+switch-master` message.

@@ -1,4 +1,4 @@
-/// The faults that a schedule applies to a replica group or a Cluster. All are within the failover guard's assumptions.
+/// The faults that a schedule applies to a replica group or a Cluster. All are within the guards' assumptions.
 ///
 /// Random faults rarely find a bug that needs five faults in a certain order, so most scenarios are scripted in
 /// `FaultScript`.
@@ -38,9 +38,27 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
     /// A shard fails over during a lease that spans two shards.
     case shardFailover
 
-    /// The scenarios that lead to two holders if the guard is off.
-    package static let harmful = allCases.filter { $0 != .movingSlots }
+    // MARK: The default set-up, in `RestartScript`
 
+    /// The server restarts without data, and strangers race a former client.
+    case emptyRestart
+    /// The server restarts from a snapshot, perhaps twice, and only new clients come.
+    case snapshotRestart
+    /// A durable server restarts with all its data: no pause is needed.
+    case durableRestart
+    /// The address is pointed to an unrelated server.
+    case switchedAddress
+    /// A replica that lacks a lease is promoted behind the address.
+    case promotedReplica
+    /// The same, but the old primary stays up, and keeps its clients.
+    case oldPrimaryStays
+    /// A second failover leads back to the first server.
+    case switchBack
+
+    /// The scenarios that lead to two holders if the guard is off.
+    package static let harmful = allCases.filter { $0 != .movingSlots && $0 != .durableRestart }
+
+    var isDefaultSetUp: Bool { replicas == [0] || replicas == [1] }
     var isCluster: Bool { self == .movingSlots || self == .shardFailover }
 
     /// The possible numbers of replicas per master.
@@ -49,6 +67,8 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
         case .random, .randomModes: [1, 2, 2, 2, 3, 4]
         case .lateMajority: [2, 4]
         case .minorityOfWitnesses: [4]
+        case .emptyRestart, .snapshotRestart, .durableRestart: [0]
+        case .switchedAddress, .promotedReplica, .oldPrimaryStays, .switchBack: [1]
         default: [2]
         }
     }

@@ -7,7 +7,7 @@ import RedisLocks
 /// The scenario decides the faults and their order. The seed decides latencies, clocks, intervals and the clients'
 /// requests.
 final class FailoverSimulation {
-    /// `maximumTTL`, and the ttl of all leases.
+    /// The ttl of all leases but long ones, and the failover guard's `maximumTTL`.
     static let ttl = Int64.ms(2000)
     /// The failover guard's pause, rounded up.
     static let pause = Int64.ms(4100)
@@ -23,7 +23,8 @@ final class FailoverSimulation {
     private let reactor: Reactor
     private let configuration: RedisLocks.Configuration
     private let terms: LockTerms
-    private var clients: [FailoverClient] = []
+    private let longTerms: LockTerms
+    private(set) var clients: [FailoverClient] = []
     private var tasks: [FailoverTask] = []
 
     init(_ scenario: FailoverScenario, seed: UInt64, isGuarded: Bool, on reactor: Reactor, isTraced: Bool) {
@@ -35,6 +36,12 @@ final class FailoverSimulation {
         configuration.connectTimeout = .milliseconds(500)
         configuration.failoverGuard =
             !isGuarded ? .unsafeOff : scenario == .pauseOnly ? .unsafePauseOnly : .on(replicas: replicas)
+        if scenario.isDefaultSetUp {
+            configuration.maximumTTL = .nanoseconds(Self.ttl * 3)
+            (configuration.failoverGuard, configuration.restartGuard) = (
+                .automatic, isGuarded ? .automatic : .unsafeOff
+            )
+        }
         let skew = configuration.maximumClockSkew.nanoseconds
         groups = (scenario.isCluster ? ["s", "t"] : ["s"]).map {
             ReplicaGroup($0, replicas: replicas, skew: skew, network)
@@ -42,6 +49,7 @@ final class FailoverSimulation {
         slots = scenario.isCluster ? SlotTable(groups) : nil
         do {
             terms = try configuration.terms(names: [], ttl: nil, nodes: 1)
+            longTerms = try configuration.terms(names: [], ttl: configuration.maximumTTL, nodes: 1)
         } catch {
             preconditionFailure("A lock of the simulation cannot be configured: \(error)")
         }
@@ -59,7 +67,8 @@ final class FailoverSimulation {
         let engine = client.makeEngine(on: reactor)
         for (index, habit) in habits.enumerated() {
             let task = FailoverTask(
-                "c\(clients.count).\(index)", on: host, engine, terms: terms, habit: habit, log: log)
+                "c\(clients.count).\(index)", on: host, engine, terms: habit.isLong ? longTerms : terms, habit: habit,
+                log: log)
             tasks.append(task)
             task.begin()
         }

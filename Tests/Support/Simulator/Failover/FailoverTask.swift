@@ -15,6 +15,8 @@ final class FailoverTask: @unchecked Sendable {
         var repeats = true
         /// One of these each time; none for plain locks only. With modes, tasks also detach and resume leases.
         var modes: [LockMode] = []
+        /// Whether its ttl is `maximumTTL`.
+        var isLong: Bool = false
     }
 
     /// Of all tasks.

@@ -47,6 +47,7 @@ struct FaultScript {
         case .restartedSuccessor: restart(successor, while: witness)
         case .movingSlots: return SlotMoves(world).play()
         case .shardFailover: shardFailover()
+        default: preconditionFailure("\(scenario) belongs to `RestartScript`.")
         }
         world.loop.run(for: Self.pause + Self.ttl / 2)
     }

@@ -33,6 +33,12 @@ final class ReplicaGroup {
         leader = server
     }
 
+    /// Points the address to a server that is a master already.
+    func replaceLeader(with server: ReplicatingServer) {
+        leader = server
+        announce()
+    }
+
     func repoint(_ server: ReplicatingServer) { server.follow(leader) }
 
     func announce() {

@@ -23,6 +23,14 @@ final class ReplicatingServer {
         }
     }
 
+    /// What a client's handshake reads.
+    struct Greeting {
+        let process: ServerProcess.ID
+        /// `nil` after a promotion.
+        let uptime: Duration?
+        let replication: ReplicationReading
+    }
+
     let network: VirtualNetwork
     let host: VirtualNetwork.Host
     let label: String
@@ -32,6 +40,8 @@ final class ReplicatingServer {
     private(set) weak var master: ReplicatingServer?
     private(set) var isDown = false
     var sessions: [ServerSession] = []
+    /// What the server says of itself. A script must take a snapshot before a crash to make it true.
+    var isDurable: Bool = false
 
     /// `master_replid2`, and the offset up to which the two replication histories are identical.
     private var predecessor: (term: String, offset: Int)?
@@ -43,6 +53,9 @@ final class ReplicatingServer {
     private var started: Int64 = 0
     private var fullResyncs = 0
     private var termCount = 0
+    private var starts: Int = 0
+    private var promotion: String = ""
+    private var hasHadReplicas: Bool = false
 
     private var loop: EventLoop { network.loop }
     var address: RedisURL.Endpoint { .tcp(host: label, port: 6379) }
@@ -79,6 +92,7 @@ final class ReplicatingServer {
     private func serve(_ link: Link, term: String, offset: Int) {
         guard !isDown, master == nil || isLinkUp else { return close(link) }
         followers.append(link)
+        hasHadReplicas = true
         link.since = seconds
         let shared = term == data.term ? data.offset : term == predecessor?.term ? predecessor?.offset : nil
         link.isOnline = offset <= shared ?? -1
@@ -165,6 +179,7 @@ final class ReplicatingServer {
         guard master != nil, !isDown else { return }
         disconnect()
         master = nil
+        promotion = data.term
         begin(newTerm())
         loop.log("\(label) is promoted: term \(data.term)")
     }
@@ -178,6 +193,13 @@ final class ReplicatingServer {
         master = other
         for session in sessions { session.unblock() }
         connect()
+    }
+
+    /// Restarts the server as a master without data.
+    func becomeIndependent() {
+        crash()
+        master = nil
+        start(fromSnapshot: false)
     }
 
     /// The server notices that this replica is gone.
@@ -196,6 +218,7 @@ final class ReplicatingServer {
     func start(fromSnapshot: Bool) {
         guard isDown else { return }
         (isDown, started, fullResyncs, predecessor) = (false, seconds, 0, nil)
+        (starts, promotion, hasHadReplicas) = (starts + 1, "", false)
         data = (fromSnapshot ? snapshot : nil) ?? Dataset(term: newTerm())
         if master == nil { begin(newTerm()) }
         loop.log("\(label) starts at offset \(data.offset) of \(data.term)")
@@ -203,6 +226,22 @@ final class ReplicatingServer {
     }
 
     // MARK: Status readings
+
+    var process: ServerProcess.ID { ServerProcess.ID(runID: "\(label)/\(starts)", promotion: promotion) }
+
+    /// A replica that has been cut off for two seconds shows a lag.
+    var greeting: Greeting {
+        let healthy: Int = followers.count { $0.isOnline && network.timeCut(host, $0.replica.host) < .ms(2000) }
+        return Greeting(
+            process: process, uptime: promotion.isEmpty ? .seconds(seconds - started) : nil,
+            replication: ReplicationReading(
+                isMaster: master == nil, promotion: promotion, hasHadReplicas: hasHadReplicas || !promotion.isEmpty,
+                healthyReplicas: healthy))
+    }
+
+    func hasRun(of job: LockName) -> Bool {
+        data.tags[0].entry(Array(Keyspace.occurrenceKey(of: job).utf8), at: wall) != nil
+    }
 
     var masterReading: MasterReading {
         let online = followers.filter(\.isOnline)

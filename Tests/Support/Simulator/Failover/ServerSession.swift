@@ -51,9 +51,12 @@ final class ServerSession {
             guard left <= 0 || request.queuedTicket != nil else { return .reply(.quarantined(remaining: left)) }
         }
         var keys = server.data.tags[tag]
+        if case .acquire(let acquire) = request, acquire.checkedProcess != nil {
+            (keys.runID, keys.promotion) = (Array(server.process.runID.utf8), server.process.promotion)
+        }
         let response = keys.execute(request, at: now)
         switch response {
-        case .reply(.granted), .reply(.extended), .reply(.released(1...)),
+        case .reply(.occurrence), .reply(.granted), .reply(.extended), .reply(.released(1...)),
             _ where request.queuedTicket != nil && keys != server.data.tags[tag]:
             write {
                 $0.tags[tag] = keys
@@ -62,6 +65,16 @@ final class ServerSession {
         default: break
         }
         return response
+    }
+
+    func exchangeRecord(_ change: BootRecord.Change?) -> Result<BootRecord.Reading, NodeFailure> {
+        var keys = server.data.tags[0]
+        let reading = keys.exchangeRecord(change, at: server.wall)
+        if let change, (try? reading.get().state) == change.state {
+            loop.log("\(server.label) records \(change.state)")
+            write { $0.tags[0] = keys }
+        }
+        return reading
     }
 
     func record(_ term: Term) -> Term? {

@@ -9,6 +9,11 @@ final class SimulatedMaster: MasterNode, ReplicatedMaster {
     var onEvent: ((NodeEvent) -> Void)?
     private(set) var connectionNumber: UInt64 = 0
     var isCluster: Bool? { slots != nil }
+    var isWanted: () -> Bool = { true }
+    var onHandshake: (ReplicatingServer.Greeting) -> Void = { _ in }
+    /// If this is set, a lost connection that is wanted is replaced after that many ns, and not only on demand.
+    var backOff: (() -> Int64)?
+    private(set) var lastResponse: Instant?
 
     private let client: ClientHost
     private let group: ReplicaGroup
@@ -18,7 +23,7 @@ final class SimulatedMaster: MasterNode, ReplicatedMaster {
     private var connection: ClientConnection?
     private var isClosed = false
 
-    private static let patience: Duration = .milliseconds(500)
+    static let patience: Duration = .milliseconds(500)
 
     init(_ client: ClientHost, _ group: ReplicaGroup, shard: (server: ReplicatingServer, slots: SlotTable)? = nil) {
         self.client = client
@@ -36,21 +41,37 @@ final class SimulatedMaster: MasterNode, ReplicatedMaster {
             connection = nil
             connectionNumber += 1
             onEvent?(.disconnected("the connection broke"))
+            planReconnection()
         }
         new.call(by: client.now + Self.patience) { session, reply in
-            reply(.success(session.server.master == nil))
-        } completion: { [self] (isMaster: Result<Bool, NodeFailure>) in
-            if isMaster == .success(true) { onEvent?(.connected) }
+            reply(.success(session.server.greeting))
+        } completion: { [self] (result: Result<ReplicatingServer.Greeting, NodeFailure>) in
+            guard let greeting = try? result.get(), greeting.replication.isMaster else {
+                // As in production, the guard gets no response from a server whose handshake it has missed.
+                if backOff != nil { new.end() }
+                return
+            }
+            onHandshake(greeting)
+            onEvent?(.connected)
         }
         return new
     }
+
+    private func planReconnection() {
+        guard let delay = backOff?() else { return }
+        client.loop.schedule(at: client.loop.now + delay) { [self, connectionNumber] in
+            if !isClosed, connection == nil, connectionNumber == self.connectionNumber, isWanted() { _ = connect() }
+        }
+    }
+
+    func disconnect() { connection?.end() }
 
     func suspect() {
         if fixed == nil, let connection, connection.server !== client.master(of: group) { connection.end() }
     }
 
     /// A replica refuses every command. After a timeout, the client may drop the connection.
-    private func call<Reply>(
+    func call<Reply>(
         by deadline: Instant,
         _ command: @escaping (ServerSession, @escaping (Result<Reply, NodeFailure>) -> Void) -> Void,
         completion: @escaping (Result<Reply, NodeFailure>) -> Void
@@ -63,6 +84,7 @@ final class SimulatedMaster: MasterNode, ReplicatedMaster {
         used.call(by: deadline) { session, reply in
             session.server.master == nil ? command(session, reply) : reply(.failure(ServerSession.readOnly))
         } completion: { [self] (result: Result<Reply, NodeFailure>) in
+            if case .success = result { lastResponse = client.now }
             if case .failure(let failure) = result, used === connection {
                 if failure.outcome != .timedOut || client.loop.random.chance(300) { used.end() } else { suspect() }
             }
@@ -78,7 +100,7 @@ final class SimulatedMaster: MasterNode, ReplicatedMaster {
 
     func dismantle() {
         connection.take()?.dismantle()
-        onEvent = nil
+        (onEvent, backOff) = (nil, nil)
     }
 
     // MARK: MasterNode

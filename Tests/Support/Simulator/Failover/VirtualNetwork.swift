@@ -4,7 +4,8 @@ final class VirtualNetwork {
 
     let loop: EventLoop
     private let latency: Int64
-    private var cuts: Set<SIMD2<Host>> = []
+    /// The links that are cut, and since when.
+    private var cuts: [SIMD2<Host>: Int64] = [:]
     private var stalled: Set<Host> = []
     private var parked: [() -> Void] = []
     private var hostCount = 0
@@ -22,13 +23,21 @@ final class VirtualNetwork {
     func delay() -> Int64 { loop.random.between(latency, latency * 2) }
 
     func delivers(from sender: Host, to receiver: Host) -> Bool {
-        !stalled.contains(receiver) && !cuts.contains(SIMD2(min(sender, receiver), max(sender, receiver)))
+        !stalled.contains(receiver) && cuts[Self.link(sender, receiver)] == nil
     }
 
     func isStalled(_ host: Host) -> Bool { stalled.contains(host) }
 
     /// Cuts the link in both directions, without either host noticing.
-    func cut(_ first: Host, _ second: Host) { cuts.insert(SIMD2(min(first, second), max(first, second))) }
+    func cut(_ first: Host, _ second: Host) {
+        cuts[Self.link(first, second)] = loop.now - timeCut(first, second)
+    }
+
+    func timeCut(_ first: Host, _ second: Host) -> Int64 { loop.now - (cuts[Self.link(first, second)] ?? loop.now) }
+
+    private static func link(_ first: Host, _ second: Host) -> SIMD2<Host> {
+        SIMD2(min(first, second), max(first, second))
+    }
 
     func stall(_ host: Host) { stalled.insert(host) }
 
@@ -38,12 +47,12 @@ final class VirtualNetwork {
     }
 
     func mend(_ first: Host, _ second: Host) {
-        cuts.remove(SIMD2(min(first, second), max(first, second)))
+        cuts[Self.link(first, second)] = nil
         retry()
     }
 
     func heal() {
-        (cuts, stalled) = ([], [])
+        (cuts, stalled) = ([:], [])
         retry()
     }
 

@@ -12,6 +12,8 @@ struct RedisURLParser {
 
     /// `sun_path` holds 104 bytes on macOS, 108 on Linux, the final zero included.
     private static let maximumPathLength = 103
+    /// A client may open a connection to each host at the same time.
+    private static let maximumHostCount: Int = 64
 
     func parse() throws(RedisError) -> RedisURL {
         guard let separator = text.firstRange(of: "://") else {
@@ -70,8 +72,12 @@ struct RedisURLParser {
                 "names several hosts; write redis+cluster://A,B for a Cluster, redis+sentinel://A,B/SERVICE for "
                     + "Sentinels, or a URL for each server of Redlock")
         }
+        let addresses = address.split(separator: ",")
+        guard addresses.count <= Self.maximumHostCount else {
+            throw .invalidURL("has \(addresses.count) hosts; name at most \(Self.maximumHostCount)")
+        }
         var seeds: [RedisURL.Endpoint] = []
-        for address in address.split(separator: ",") {
+        for address in addresses {
             let address = hosts == .one ? address : address.drop(while: \.isWhitespace)
             let (host, port) = try hostAndPort(address, or: hosts == .sentinel ? 26_379 : 6379)
             if !seeds.contains(.tcp(host: host, port: port)) { seeds.append(.tcp(host: host, port: port)) }

@@ -43,7 +43,6 @@ final class ConnectRace {
     /// What has happened at each address so far.
     var summary: DatabaseError { machine.summary }
 
-    /// - Parameter completion: may be called before this returns.
     func start(completion: @escaping (Result<Winner, DatabaseError>) -> Void) {
         self.completion = completion
         perform(machine.startNext())
@@ -59,18 +58,23 @@ final class ConnectRace {
 
     private func perform(_ action: ConnectRaceMachine.Action?) {
         switch action {
-        case .start(let index): open(index)
+        // An address may fail before `open` returns, so a direct call would recurse once for each address.
+        case .start(let index): setTimer(after: .zero) { self.open(index) }
         case .fail(let error): finish(.failure(error))
         case nil: break
         }
     }
 
-    private func open(_ index: Int) {
+    private func setTimer(after delay: Duration, _ action: @escaping () -> Void) {
         if let timer = timer.take() { reactor.cancel(timer) }
-        timer = reactor.schedule(at: reactor.now + Self.patience) {
+        timer = reactor.schedule(at: reactor.now + delay) {
             self.timer = nil
-            self.perform(self.machine.startNext())
+            action()
         }
+    }
+
+    private func open(_ index: Int) {
+        setTimer(after: Self.patience) { self.perform(self.machine.startNext()) }
         let start: Instant = index == 0 ? startTime : reactor.now
         let session: Session = makeSession(servers[index])
         let attempt: Login.Attempt = login.attempt(session)

@@ -34,6 +34,9 @@ package struct ConnectionOptions: Sendable {
     /// The value of `connect_timeout`, which libpq itself enforces only in blocking calls.
     let connectTimeout: Duration?
 
+    /// Each connection may have to try all hosts.
+    private static let maximumHostCount: Int = 64
+
     /// The keywords that a caller may set. They exclude `client_encoding`, which this client sets, `replication`, which
     /// would change the protocol, `service`, whose file may set either, and those of OAuth, which needs a person.
     private static let allowed: Set<String> = [
@@ -78,6 +81,10 @@ package struct ConnectionOptions: Sendable {
         }
         let numeric = address.map(Self.list)
         let count = max(names.count, numeric?.count ?? 1)
+        guard count <= Self.maximumHostCount else {
+            let source = host == nil && address == nil ? "PGHOST" : "The database URL"
+            throw DatabaseError(.invalidURL, "\(source) has \(count) hosts: name at most \(Self.maximumHostCount).")
+        }
         guard names.count == 1 || names.count == count, ports.count == 1 || ports.count == count,
             numeric == nil || numeric?.count == count
         else {

@@ -57,6 +57,21 @@ struct TopologyTests {
     }
 
     @Test(
+        "A URL may have 64 hosts, and no more",
+        arguments: ["redis+sentinel://HOSTS/m", "redis+cluster://:secret@HOSTS", "valkey+cluster://HOSTS/0"])
+    func hostLimit(form: String) throws {
+        let url = { (count: Int) in
+            form.replacing("HOSTS", with: (1...count).map { "127.0.0.1:\($0)" }.joined(separator: ","))
+        }
+        #expect(try RedisURL(url(64)).seeds.count == 64)
+        for count in [65, 1_500] {
+            let error = #expect(throws: RedisError.self) { try RedisURL(url(count)) }
+            #expect(error?.code == .invalidURL)
+            #expect(error?.message == "The Redis URL has \(count) hosts; name at most 64.")
+        }
+    }
+
+    @Test(
         "A plaintext password is refused if any seed is on another machine",
         arguments: [
             "redis+cluster://:p@localhost,far.invalid", "redis+sentinel://localhost,far.invalid/m?sentinel_password=p",

@@ -97,6 +97,21 @@ struct ConnectionOptionsTests {
         #expect(error?.message.contains("s3cret") == false)
     }
 
+    @Test(
+        "A URL may have 64 hosts, and no more",
+        arguments: ["postgresql://LIST/d", "postgresql:///d?host=LIST", "host=LIST", "hostaddr=LIST"])
+    func hostLimit(form: String) throws {
+        let url = { (count: Int) in
+            form.replacing("LIST", with: Array(repeating: "127.0.0.1", count: count).joined(separator: ","))
+        }
+        #expect(try ConnectionOptions(url(64)).hosts.count == 64)
+        for count in [65, 1_500] {
+            let error = #expect(throws: DatabaseError.self) { try ConnectionOptions(url(count)) }
+            #expect(error?.code == .invalidURL)
+            #expect(error?.message == "The database URL has \(count) hosts: name at most 64.")
+        }
+    }
+
     @Test("Printed or dumped options and configurations show the server but no credentials")
     func redaction() throws {
         let options = try ConnectionOptions("postgresql://clerk:s3cret@db.internal/d?sslpassword=s3cret")
@@ -116,12 +131,13 @@ struct ConnectionOptionsTests {
         #expect(found["port"]?.isEmpty == false)
     }
 
-    @Test("Environment variables do not override the URL, and PGSERVICE is refused")
+    @Test("Environment variables do not override the URL, and PGSERVICE and too many hosts in PGHOST are refused")
     func environment() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value
         let worker = try WorkerProcess(["hostile-environment", cluster.socketURL])
         let lines = await worker.lines.reduce(into: [] as [String]) { $0.append($1) }
         #expect(lines.first == "4MB")
+        #expect(lines.contains("invalidURL PGHOST has 65 hosts: name at most 64."), "\(lines)")
         #expect(lines.last?.hasPrefix("invalidURL The environment sets PGSERVICE") == true)
     }
 

@@ -70,6 +70,21 @@ struct FailoverTests {
         }
     }
 
+    @Test("thousands of addresses that fail at once do not overflow the stack")
+    func manyAddresses() async throws {
+        // libpq refuses this mode before it opens a socket.
+        let options = try ConnectionOptions("host=many.test port=1 sslmode=nonsense")
+        var configuration = ClientConfiguration(options: options, schema: "public")
+        configuration.acquireTimeout = .milliseconds(200)
+        let client = try PostgreSQLClient(
+            configuration, reactor: nil, lookup: { _ in .success(Array(repeating: "127.0.0.1", count: 2_000)) })
+        try await waitUntil("all addresses have failed") {
+            let error = try await #require(throws: DatabaseError.self) { try await client.query("SELECT 1") }
+            return error.message.contains("nonsense") && !error.message.contains("did not answer")
+        }
+        await client.close()
+    }
+
     @Test("a slow server is used, although the next one has been tried meanwhile")
     func slowServer() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value

@@ -17,7 +17,13 @@ enum HostileEnvironment {
             say("\(error)")
         }
         await client.close()
+        setenv("PGHOST", Array(repeating: "127.0.0.1", count: 65).joined(separator: ","), 1)
+        sayRefusal(of: "dbname=shop")
         setenv("PGSERVICE", "somebody", 1)
+        sayRefusal(of: url)
+    }
+
+    private static func sayRefusal(of url: String) {
         do throws(DatabaseError) {
             _ = try ConnectionOptions(url)
         } catch {

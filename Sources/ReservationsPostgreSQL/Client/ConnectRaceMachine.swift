@@ -49,4 +49,11 @@ extension DatabaseError {
     static func silence(of server: ServerAddress) -> DatabaseError {
         DatabaseError(.connectFailed, "PostgreSQL at \(server) did not answer in time.")
     }
+
+    /// Adds the server, which the error of a statement does not name.
+    func duringSetUp(of server: ServerAddress) -> DatabaseError {
+        guard self != .silence(of: server) else { return self }
+        let text = "Could not set up the connection to PostgreSQL at \(server). \(message)"
+        return DatabaseError(code, text, sqlState: sqlState)
+    }
 }

@@ -45,7 +45,7 @@ package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible
     package var description: String { message }
 
     /// Wraps a server error. Its text is included only if it cannot contain stored data or parameters.
-    init(sqlState: String, text: String, constraint: String?) {
+    init(sqlState: String, text: String, constraint: String?, server: String = "PostgreSQL") {
         let code: Code =
             switch sqlState {
             case _ where Self.endsConnection(sqlState): .connectionLost
@@ -54,7 +54,7 @@ package struct DatabaseError: Error, Sendable, Hashable, CustomStringConvertible
             }
         // Class 22 (data exception) quotes the input, as in "invalid input syntax for type integer: ...".
         let quoted = sqlState.hasPrefix("22") ? "a value does not fit" : text
-        self.init(code, "PostgreSQL: \(quoted) (\(sqlState)).", sqlState: sqlState, constraint: constraint)
+        self.init(code, "\(server): \(quoted) (\(sqlState)).", sqlState: sqlState, constraint: constraint)
     }
 
     /// Whether the server or session is read-only. If so, nothing was written, and another server may be the primary.

@@ -132,7 +132,7 @@ enum LibPQ {
     static func connectError(of connection: OpaquePointer, at location: String) -> DatabaseError {
         let text = text(PQerrorMessage(connection)) ?? ""
         if let (state, message) = serverError(in: text) {
-            return DatabaseError(sqlState: state, text: message, constraint: nil)
+            return DatabaseError(sqlState: state, text: message, constraint: nil, server: "PostgreSQL at \(location)")
         }
         let reason = text.split(separator: "\n").map { $0.trimmingPrefix { $0 == "\t" || $0 == " " } }.joined(
             separator: " ")

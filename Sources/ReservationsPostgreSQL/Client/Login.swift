@@ -72,7 +72,8 @@ final class Login {
     /// Reports the failure of all addresses. If the pool has logged in before, a refusal is returned as an outage.
     func recording(_ error: DatabaseError) -> DatabaseError {
         // Every failure is reported, because poolers and TLS refuse a login without the usual SQLSTATE.
-        history.failed(at: location, because: error.message)
+        // Servers that refuse in turn, each under its own name, count as one repeated reason.
+        history.failed(at: location, because: error.message, gist: error.sqlState)
         // Class 53 is a lack of resources, which counts as an outage anyway.
         let isRefusal: Bool = error.code == .refused || error.code == .server && error.sqlState?.hasPrefix("53") != true
         guard isRefusal, history.hasLoggedIn else { return error }

@@ -130,14 +130,14 @@ final class Session: ReadinessHandler {
         }
         state = .idle
         let setup = configuration.settings(keptBy: PQbackendPID(connection))
-        let batch = Batch(statements: [setup], mayCommit: false, deadline: deadline) { [weak self] result in
+        let batch = Batch(statements: [setup], mayCommit: false, deadline: deadline) { [weak self, server] result in
             switch result {
             case .success(let rows):
                 if let self, rows.first?[0, 0] != "t" { sender.localSettings = configuration.settings(keptBy: 0) }
                 completion(.success(()))
             case .failure(let error):
                 self?.close()
-                completion(.failure(error))
+                completion(.failure(error.duringSetUp(of: server)))
             }
         }
         run(batch)

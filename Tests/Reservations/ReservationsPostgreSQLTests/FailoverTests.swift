@@ -70,6 +70,29 @@ struct FailoverTests {
         }
     }
 
+    @Test(
+        "the error names the server that has refused the login or the set-up",
+        arguments: [("nobody@", "postgres", "28"), ("postgres@", "nowhere", "3D"), ("postgres@", "postgres", "42")])
+    func refusingServer(user: String, database: String, errorClass: String) async throws {
+        let live = "127.0.0.1:\(try await PostgreSQLTestCluster.shared.value.port)"
+        var configuration = ClientConfiguration(
+            options: try ConnectionOptions("postgresql://\(user)127.0.0.1:1,\(live)/\(database)?password=wr0ng"),
+            schema: "public")
+        configuration.settings = ["no_such_setting": "on"]
+        configuration.connectTimeout = .seconds(30)
+        // Only a refusal ends the call at once.
+        configuration.acquireTimeout = errorClass == "42" ? .milliseconds(200) : .seconds(60)
+        let client = try PostgreSQLClient(configuration)
+        var message = ""
+        try await waitUntil("the server has responded") {
+            let error = try await #require(throws: DatabaseError.self) { try await client.query("SELECT 1") }
+            message = error.message
+            return error.sqlState?.hasPrefix(errorClass) == true
+        }
+        #expect(message.contains("PostgreSQL at \(live)"), "\(message)")
+        await client.close()
+    }
+
     @Test("thousands of addresses that fail at once do not overflow the stack")
     func manyAddresses() async throws {
         // libpq refuses this mode before it opens a socket.

@@ -56,6 +56,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         /// How long a call may wait for a connection. The default is 10 seconds.
         ///
         /// After that, the call fails with `StoreError.Code.busy`, or with the reason why the store could not connect.
+        /// Until the store has opened its first connection, a call waits for ``connectTimeout`` if that is longer.
         public var acquireTimeout: Duration = .seconds(10)
         /// How long it may take to connect and log in. The default is 5 seconds.
         ///
@@ -142,6 +143,8 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
             client.maximumWaiters = maximumWaiters
             client.acquireTimeout = acquireTimeout
             client.connectTimeout = options.connectTimeout ?? connectTimeout
+            // A program whose first call fails usually exits, and so would never use a longer connect timeout.
+            client.firstAcquireTimeout = max(acquireTimeout, client.connectTimeout)
             client.statementTimeout = statementTimeout
             client.lockTimeout = lockTimeout
             client.lifetime = connectionLifetime

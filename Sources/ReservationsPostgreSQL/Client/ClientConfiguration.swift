@@ -15,6 +15,8 @@ package struct ClientConfiguration: Sendable {
     package var maximumWaiters = 10_000
     /// How long a call may wait for a connection.
     package var acquireTimeout: Duration = .seconds(10)
+    /// Replaces ``acquireTimeout`` until the client has opened its first connection.
+    var firstAcquireTimeout: Duration?
     /// How long connecting may take, from the DNS lookup to the end of the login.
     package var connectTimeout: Duration = .seconds(5)
     /// How long a statement may take, by the server's clock.

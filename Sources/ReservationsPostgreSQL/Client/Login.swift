@@ -62,6 +62,8 @@ final class Login {
         history = LoginHistory { [report = configuration.onLoginFailure] reason in Task.detached { report(reason) } }
     }
 
+    var hasSucceeded: Bool { history.hasLoggedIn }
+
     func attempt(_ session: Session) -> Attempt { Attempt(session, provider: provider, reactor: reactor) }
 
     func recordSuccess() {

@@ -59,7 +59,7 @@ final class Pool {
 
     /// Lends a connection to `completion`, which gives it back with ``release(_:)``.
     func acquire(
-        _ call: Call, isUrgent: Bool = false, waitsForRows: Bool = false, deadline: Instant,
+        _ call: Call, isUrgent: Bool = false, waitsForRows: Bool = false,
         completion: @escaping (Result<PoolMachine.ConnectionID, DatabaseError>) -> Void
     ) {
         lastWaiter += 1
@@ -68,8 +68,15 @@ final class Pool {
         call.state = .waiting(waiter, nil, completion)
         apply(machine.acquire(waiter, isUrgent: isUrgent, waitsForRows: waitsForRows, at: reactor.now))
         guard case .waiting = call.state else { return }
-        let timer = reactor.schedule(at: deadline) { [weak self] in self?.giveUp(waiter) }
+        let timer = reactor.schedule(at: reactor.now + acquireTimeout) { [weak self] in self?.giveUp(waiter) }
         call.state = .waiting(waiter, timer, completion)
+    }
+
+    private var acquireTimeout: Duration {
+        guard !login.hasSucceeded, let first = configuration.firstAcquireTimeout else {
+            return configuration.acquireTimeout
+        }
+        return first
     }
 
     func release(_ id: PoolMachine.ConnectionID) {
@@ -99,8 +106,7 @@ final class Pool {
         _ call: Call,
         _ completion: @escaping (Result<[Rows], DatabaseError>) -> Void
     ) {
-        let deadline = reactor.now + configuration.acquireTimeout
-        acquire(call, isUrgent: isUrgent, waitsForRows: rowWait != nil, deadline: deadline) { [self] result in
+        acquire(call, isUrgent: isUrgent, waitsForRows: rowWait != nil) { [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))
             case .success(let id):

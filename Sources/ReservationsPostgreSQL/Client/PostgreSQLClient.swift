@@ -116,7 +116,7 @@ package actor PostgreSQLClient {
 
     private func acquire() async throws(DatabaseError) -> PoolMachine.ConnectionID {
         try await perform { pool, call, completion in
-            pool.acquire(call, deadline: .now + self.configuration.acquireTimeout, completion: completion)
+            pool.acquire(call, completion: completion)
         }
     }
 

@@ -108,6 +108,30 @@ struct FailoverTests {
         await client.close()
     }
 
+    @Test("a long connect timeout extends only the wait for the first connection", arguments: [true, false])
+    func slowStart(isInURL: Bool) async throws {
+        let cluster = try await PostgreSQLTestCluster.shared.value
+        let slow = try FaultProxy(to: cluster.port, speaking: .postgreSQL)
+        slow.set(.replies, .delay(.milliseconds(100)))
+        var configuration = PostgreSQLReservationStore.Configuration()
+        configuration.acquireTimeout = .milliseconds(50)
+        configuration.maximumConnections = 1
+        var url = "postgresql://postgres@127.0.0.1:\(slow.port)/postgres?sslmode=disable"
+        if isInURL { url += "&connect_timeout=900" } else { configuration.connectTimeout = .seconds(900) }
+        let store = try PostgreSQLReservationStore(url: url, configuration: configuration)
+        do {
+            let second = try await store.client.withTransaction { _ in
+                await Task { try await store.client.query("SELECT 1") }.result
+            }
+            let error = #expect(throws: DatabaseError.self) { try second.get() }
+            #expect(error?.code == .exhausted)
+        } catch {
+            Issue.record(error)
+        }
+        await store.close()
+        await slow.stop()
+    }
+
     @Test("a slow server is used, although the next one has been tried meanwhile")
     func slowServer() async throws {
         let cluster = try await PostgreSQLTestCluster.shared.value

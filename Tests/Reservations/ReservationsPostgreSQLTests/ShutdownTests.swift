@@ -14,6 +14,7 @@ struct ShutdownTests {
         let (bed, log) = (try LockTestBed(), InMemoryLogHandler())
         var configuration = PostgreSQLReservationStore.Configuration()
         configuration.acquireTimeout = .milliseconds(100)
+        configuration.connectTimeout = .milliseconds(100)
         let store = try PostgreSQLReservationStore(url: "postgresql://127.0.0.1:1/none", configuration: configuration)
         let line = try WaitingLine(
             store: store, queue: InMemoryReservationQueue(), locks: bed.locks,

@@ -112,19 +112,34 @@ struct SentinelArbiter {
         let isFirstChoice: Bool = !round.hadMaster && round.number == decidingRound
         let present: SentinelReport? = isFirstChoice ? nil : master
         guard let winner = poll.winner(keeping: present) else { return abstain(from: round) }
-        guard let present, winner.epoch <= present.epoch else { return follow(winner, of: round) }
-        guard round.number >= decidingRound else { return [] }
-        let hasMajority: Bool = poll.hasMajority(for: winner, against: present)
-        if winner.epoch == present.epoch, let same = report(of: present, beside: winner, in: round) {
-            master = same
-            streak = nil
-            if hasMajority { decidingRound = round.number }
-            return []
+        guard let present else { return follow(winner, of: round) }
+
+        let hasFailedOver = winner.epoch > present.epoch
+        if hasFailedOver { return follow(winner, of: round) }
+
+        let isRoundOutdated = round.number < decidingRound
+        if isRoundOutdated { return [] }
+
+        let hasMajority = poll.hasMajority(for: winner, against: present)
+        if winner.epoch == present.epoch, let sameMaster = report(of: present, beside: winner, in: round) {
+            return keep(sameMaster, of: round, hasMajority: hasMajority)
         }
         guard hasMajority else { return abstain(from: round) }
-        if poll.sentinelCount(naming: winner) > 1 { return follow(winner, of: round) }
-        if round.trouble?.endpoint == present.endpoint { return follow(winner, of: round) }
+
+        let hasSeveralWitnesses = poll.sentinelCount(naming: winner) > 1
+        if hasSeveralWitnesses { return follow(winner, of: round) }
+
+        let isMasterInTrouble = round.trouble?.endpoint == present.endpoint
+        if isMasterInTrouble { return follow(winner, of: round) }
+
         return extendStreak(of: winner, by: round, at: now)
+    }
+
+    private mutating func keep(_ sameMaster: SentinelReport, of round: Round, hasMajority: Bool) -> [Action] {
+        master = sameMaster
+        streak = nil
+        if hasMajority { decidingRound = round.number }
+        return []
     }
 
     private mutating func abstain(from round: Round) -> [Action] {

@@ -53,7 +53,9 @@ package final class SentinelDiscovery: EndpointProvider, @unchecked Sendable {
     package var knowsMaster: Bool { arbiter.master != nil }
 
     /// Says which Sentinel names which master; `nil` while they agree.
-    package var disagreement: String? { arbiter.disagreement.sentence(about: service) }
+    package var disagreement: String? {
+        arbiter.disagreement.sentence(about: service, hosts: url.seeds.map(\.location))
+    }
 
     /// Says why the present master may be the wrong one; `nil` if a majority has named it, and none another.
     package var doubt: String? {

@@ -5,6 +5,11 @@ import Reactor
 /// Each host of the URL has one vote, however many addresses it has. Otherwise the majority would change with the name
 /// service's response, and a Sentinel with two addresses would vote twice.
 struct SentinelPoll {
+    /// What has come of the question to one host.
+    enum Outcome {
+        case pending, reported, refused, silent
+    }
+
     /// The responses of a host's IPv4 or IPv6 addresses. Both lead to the same Sentinels, which often listen on only one.
     private struct Family {
         var reports: [SentinelReport] = []
@@ -22,6 +27,12 @@ struct SentinelPoll {
         var ipv6 = Family()
 
         var reports: [SentinelReport] { ipv4.reports + ipv6.reports }
+
+        var outcome: Outcome {
+            if !reports.isEmpty { return .reported }
+            if unanswered > 0 { return .pending }
+            return ipv4.refusals + ipv6.refusals > 0 ? .refused : .silent
+        }
 
         func vote(keeping present: SentinelReport?) -> SentinelReport? {
             reports.map(\.epoch).max().flatMap { reports.plurality(in: $0, keeping: present) }
@@ -74,6 +85,9 @@ struct SentinelPoll {
     }
 
     var reports: [SentinelReport] { hosts.flatMap(\.reports) }
+
+    /// In the order of the URL's hosts.
+    var outcomes: [Outcome] { hosts.map(\.outcome) }
 
     var isComplete: Bool { hosts.allSatisfy { $0.unanswered == 0 } }
 

@@ -19,7 +19,7 @@ struct SentinelArbiterTests {
         }
 
         var master: String? { arbiter.master.map { "\($0.endpoint.location)\($0.epoch)" } }
-        var disagreement: String? { arbiter.disagreement.sentence(about: "locks") }
+        var disagreement: String? { arbiter.disagreement.sentence(about: "locks", hosts: ["s0", "s1", "s2"]) }
 
         @discardableResult
         mutating func poll(_ hosts: String, after delay: Duration = .zero) -> SentinelArbiter.Round {
@@ -182,8 +182,46 @@ struct SentinelArbiterTests {
         client.arbiter.masterLacksReplicas()
         client.poll("B0")
         client.poll("B0", after: .seconds(9))
-        #expect(client.disagreement?.contains("s0 names B (epoch 0), s0 names A (epoch 0).") == true)
+        #expect(client.disagreement?.contains("s0 names B (epoch 0). This client has left A (epoch 0).") == true)
         client.poll("B0", after: .seconds(1))
+        #expect(client.disagreement == nil)
+    }
+
+    @Test(
+        "If a missing Sentinel keeps the client on its master, the error says so, and quotes only the other one",
+        arguments: [("A0", "x", "does not respond"), ("A5", "x", "does not respond"), ("A0", "r", "names no master")])
+    func missingSentinel(present: String, response: String, words: String) throws {
+        var client = Client(for: ",", present: present)
+        client.arbiter.failedToConnect(to: .unix(path: "A"), wasCut: false)
+        // A silent Sentinel is still being waited for when the next poll is judged.
+        for poll in ["\(response),B0", "?,B0"] {
+            client.poll(poll, after: .seconds(20))
+            let text = try #require(client.disagreement)
+            #expect(client.master == present)
+            #expect(text.contains("s1 names B (epoch 0).") && !text.contains("names A"), "\(text)")
+            #expect(text.contains("s0 \(words).") && text.contains("Bring s0 back"), "\(text)")
+            #expect(text.contains("restart the client"), "\(text)")
+        }
+        client.poll("B0,B0")
+        #expect(client.master == "B0" && client.disagreement == nil)
+    }
+
+    @Test("A Sentinel that is only slower than a stray one is not reported as missing")
+    func slowSentinel() throws {
+        var client = Client(for: ",", present: "A0")
+        client.poll("x,A0")
+        client.poll("A0,A0")
+        client.poll("?,B0")
+        let text = try #require(client.disagreement)
+        #expect(!text.contains("s0") && !text.contains("restart"), "\(text)")
+    }
+
+    @Test("A stray Sentinel is no longer quoted once it has stopped")
+    func stoppedSentinel() {
+        var client = Client(for: ",", present: "A0")
+        client.poll("A0,B0")
+        #expect(client.disagreement != nil)
+        client.poll("A0,x")
         #expect(client.disagreement == nil)
     }
 }

@@ -173,6 +173,34 @@ struct DisagreementTests {
         }
     }
 
+    @Test("If one of two Sentinels dies with the master, the error says so, and a new client follows the other one")
+    func deadSentinelInRealTime() async throws {
+        try await withServers(2) { masters in
+            try await withSentinels([(masters[0], 0), (masters[0], 0)]) { sentinels in
+                let nodes = LockNodes.sentinel(url(sentinels.map(\.port)))
+                let configuration = RedisLocks.Configuration.brisk.with { $0.failoverGuard = .unsafeOff }
+                try await RedisLocks.with(nodes, configuration: configuration) { locks in
+                    try await locks.connect()
+                    for server in [sentinels[0], masters[0]] { try server.kill() }
+                    try sentinels[1].command("SENTINEL", "REMOVE", "locks")
+                    try sentinels[1].command("SENTINEL", "MONITOR", "locks", "127.0.0.1", "\(masters[1].port)", "9")
+                    var text = ""
+                    try await waitUntil("the error shows the new master") {
+                        text = "\(try await refusal(locks, wait: .zero))"
+                        return text.contains("\(sentinels[1].address) names \(masters[1].address) (epoch 0)")
+                    }
+                    #expect(!text.contains("\(sentinels[0].address) names"), "\(text)")
+                    #expect(text.contains("\(sentinels[0].address) does not respond"), "\(text)")
+                    #expect(text.contains("restart the client"), "\(text)")
+                }
+                try await RedisLocks.with(nodes, configuration: .unguarded) { locks in
+                    let lease = try await locks.acquire("job", wait: .patient)
+                    #expect(try masters[1].command("EXISTS", lease.name) == "1")
+                }
+            }
+        }
+    }
+
     @Test("An error advises fewer replicas only if the Sentinels agree", arguments: [true, false])
     func advice(agree: Bool) async throws {
         try await withServers(2) { masters in

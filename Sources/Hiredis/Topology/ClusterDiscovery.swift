@@ -15,6 +15,8 @@ package final class ClusterDiscovery {
     package private(set) var lastFailure: RedisError?
     /// Called when a fetched map has different slot owners from the previous one.
     package var onChange: (() -> Void)?
+    /// Called with a sentence for the log when a map is adopted that has none of the known servers.
+    package var onMove: ((String) -> Void)?
 
     /// Limits the rate of refreshes, because every failed request in every process asks for one.
     private static let interval: Duration = .milliseconds(100)
@@ -56,6 +58,7 @@ package final class ClusterDiscovery {
         self.init(
             seeds: url.seeds, fewestMasters: url.topology == .cluster ? 1 : 2, patience: fetcher.patience,
             timers: reactor, fetch: fetcher.fetch)
+        fetcher.knownMap = { [weak self] in self?.wholeMap }
     }
 
     /// Applies a `MOVED` reply, and refreshes the map because slots seldom move alone.
@@ -88,7 +91,8 @@ package final class ClusterDiscovery {
         let owner = newOwner.take().map { [$0] } ?? []
         let order = owner + (servers[first...] + servers[..<first]).filter { !owner.contains($0) }
         query = SlotMapQuery(
-            order.filter { $0 != suspect } + order.filter { $0 == suspect }, patience: patience, timers: timers,
+            order.filter { $0 != suspect } + order.filter { $0 == suspect }, known: wholeMap, patience: patience,
+            timers: timers,
             fetch: ask
         ) { self.fetched($0) }
     }
@@ -108,7 +112,18 @@ package final class ClusterDiscovery {
         }
     }
 
-    func isForeign(_ other: SlotMap) -> Bool { map?.isForeign(to: other) ?? false }
+    private func isForeign(_ other: SlotMap) -> Bool { wholeMap?.isForeign(to: other) ?? false }
+
+    /// Says why the server that shows this map may not be used; `nil` if the client recognizes the map.
+    func doubt(about other: SlotMap, of server: RedisURL.Endpoint) -> RedisError? {
+        guard let wholeMap, !wholeMap.recognizes(other) else { return nil }
+        let shared = wholeMap.sharedServerCount(with: other)
+        guard shared > 0 else { return .foreignServer(at: server) }
+        return RedisError(
+            .connectFailed,
+            "\(server.location) is not used, because its slot map has only \(shared) of the "
+                + "\(wholeMap.serverIDs.count) servers that this client knows.")
+    }
 
     private func fetched(_ result: Result<SlotMap, RedisError>) {
         query = nil
@@ -125,6 +140,12 @@ package final class ClusterDiscovery {
 
     private func adopt(_ fetched: SlotMap) {
         guard fetched.masters.count >= (map == nil ? fewestMasters : 1) else { return }
+        if isForeign(fetched) {
+            onMove?(
+                "No server has responded with the slot map that this client knew, so it follows one with other server "
+                    + "ids, whose first master is \(fetched.masters[0].location). Locks of the former Cluster do not "
+                    + "exclude those of this one.")
+        }
         let isSame = wholeMap?.hasSameOwners(as: fetched) ?? false
         map = fetched
         wholeMap = fetched
@@ -141,6 +162,7 @@ package final class ClusterDiscovery {
     package func close() {
         isClosed = true
         onChange = nil
+        onMove = nil
         query.take()?.cancel()
         if let timer = timer.take() { timers.cancel(timer) }
         finish(Self.closed)

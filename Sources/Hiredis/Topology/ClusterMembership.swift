@@ -31,10 +31,10 @@ package final class ClusterMembership: @unchecked Sendable {
     private func judge(_ reply: RedisValue, of server: RedisURL, _ completion: @escaping Completion) {
         let endpoint: RedisURL.Endpoint = server.endpoint
         if let map = SlotMap(reply, from: endpoint) {
-            guard discovery.isForeign(map) else { return completion(nil) }
-            // The seeds may lead to a Cluster that was rebuilt.
+            if discovery.doubt(about: map, of: endpoint) == nil { return completion(nil) }
+            // The Cluster may have been rebuilt, or most of its servers replaced.
             return discovery.refresh(suspecting: endpoint) { [discovery] _ in
-                completion(discovery.isForeign(map) ? .foreignServer(at: endpoint) : nil)
+                completion(discovery.doubt(about: map, of: endpoint))
             }
         }
         if let error = reply.serverError, error.isOfStandaloneServer {

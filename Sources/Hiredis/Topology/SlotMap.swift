@@ -45,9 +45,27 @@ package struct SlotMap: Sendable, Equatable {
         return id
     }
 
+    func sharedServerCount(with other: SlotMap) -> Int { serverIDs.intersection(other.serverIDs).count }
+
     /// Whether the two maps certainly describe different Clusters.
     func isForeign(to other: SlotMap) -> Bool {
         !serverIDs.isEmpty && !other.serverIDs.isEmpty && serverIDs.isDisjoint(with: other.serverIDs)
+    }
+
+    /// Whether `other` describes this Cluster beyond doubt. A few common ids do not show that, because a server that
+    /// leaves may take its id to another Cluster.
+    func recognizes(_ other: SlotMap) -> Bool {
+        guard !serverIDs.isEmpty, !other.serverIDs.isEmpty else { return true }
+        let shared = sharedServerCount(with: other)
+        if shared * 2 > serverIDs.count { return true }
+        // Servers hear of replicas at different times. A single master proves nothing, because it may have left alone.
+        return masters.count > 1 && shared >= masters.count && hasSameOwners(as: other)
+    }
+
+    /// How many masters still have all their slots in `other`.
+    func intactMasterCount(in other: SlotMap) -> Int {
+        let movedSlots = owners.indices.filter { master(of: $0) != other.master(of: $0) }
+        return masters.count - Set(movedSlots.compactMap(master)).count
     }
 
     package func master(of slot: Int) -> RedisURL.Endpoint? {

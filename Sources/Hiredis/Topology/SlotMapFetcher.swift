@@ -4,6 +4,8 @@ import Reactor
 final class SlotMapFetcher {
     /// How long a server may be silent before others are asked, too.
     let patience: Duration
+    /// Returns the client's map, which decides among the maps of a host's addresses.
+    var knownMap: () -> SlotMap? = { nil }
 
     private let querier: RedisQuerier
     private let reactor: Reactor
@@ -26,7 +28,8 @@ final class SlotMapFetcher {
                 rotations[host] = first + 1
                 // The query's requests keep it alive.
                 _ = SlotMapQuery(
-                    Array(addresses[first...] + addresses[..<first]), patience: patience, timers: reactor,
+                    Array(addresses[first...] + addresses[..<first]), known: knownMap(), patience: patience,
+                    timers: reactor,
                     fetch: { self.ask($0, until: deadline, completion: $1) }, completion: completion)
             }
         }

@@ -1,6 +1,6 @@
 import Reactor
 
-/// Gets the slot map from the first of several servers that reports one. Belongs to the Reactor.
+/// Gets the slot map from one of several servers, as ``SlotMapChoice`` decides. Belongs to the Reactor.
 ///
 /// A silent server does not hold up the query: after `patience`, two more servers are asked for each silent one.
 final class SlotMapQuery<Server> {
@@ -13,15 +13,15 @@ final class SlotMapQuery<Server> {
     private var completion: ((Result<SlotMap, RedisError>) -> Void)?
     private var unanswered: Int = 0
     private var timer: TimerID?
-    /// The result if no server reports a map with masters.
-    private var fallback: Result<SlotMap, RedisError>?
+    private var choice: SlotMapChoice
 
     /// - Parameter servers: in the order in which they are asked; at least one.
     init(
-        _ servers: [Server], patience: Duration, timers: any TimerScheduler,
+        _ servers: [Server], known: SlotMap?, patience: Duration, timers: any TimerScheduler,
         fetch: @escaping Fetch, completion: @escaping (Result<SlotMap, RedisError>) -> Void
     ) {
         unasked = servers[...]
+        choice = SlotMapChoice(known: known)
         self.patience = patience
         self.timers = timers
         self.fetch = fetch
@@ -50,19 +50,10 @@ final class SlotMapQuery<Server> {
     private func answered(_ result: Result<SlotMap, RedisError>) {
         guard completion != nil else { return }
         unanswered -= 1
-        // A server that has left the Cluster knows no slots.
-        if case .success(let map) = result, !map.masters.isEmpty { return finish(result) }
-        let best = fallback.flatMap { Self.rank($0) > Self.rank(result) ? $0 : nil } ?? result
-        fallback = best
-        if unasked.isEmpty, unanswered == 0 { finish(best) } else { askNext(1) }
-    }
-
-    /// Ranks results by how informative they are. A server's own answer outranks a failure to reach another server.
-    private static func rank(_ result: Result<SlotMap, RedisError>) -> (Int, Int) {
-        switch result {
-        case .success(let map): (map.hasUnknownMaster ? 3 : 1, 0)
-        case .failure(let error): (error.isPermanent ? 2 : 0, error.informativeness)
-        }
+        choice.record(result)
+        let isComplete = unasked.isEmpty && unanswered == 0
+        guard choice.isFinal || isComplete, let best = choice.best else { return askNext(1) }
+        finish(best)
     }
 
     private func finish(_ result: Result<SlotMap, RedisError>) {

@@ -36,6 +36,7 @@ final class Shards {
         self.makeShard = makeShard
         if let seed { observe(seed, at: nil) }
         discovery.onChange = { [weak self] in self?.mapChanged() }
+        discovery.onMove = { [weak self] in self?.onEvent?(.movedToOtherCluster($0)) }
     }
 
     /// The nodes that have been created so far.

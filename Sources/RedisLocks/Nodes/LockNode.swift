@@ -126,6 +126,8 @@ package enum NodeEvent: Sendable, Equatable {
     case watchFailed(String)
     /// The node sends notifications again after a failure.
     case watchRecovered
+    /// The client follows a slot map that has none of the servers that it knew.
+    case movedToOtherCluster(String)
     /// The failover guard has found a different term, a different number of replicas, or a shorter remaining pause.
     case guardStatus(GuardStatus)
     /// Too few replicas have confirmed a batch of writes of this master.

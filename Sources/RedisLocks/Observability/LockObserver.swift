@@ -153,6 +153,8 @@ final class LockObserver: Sendable {
                 "Lock node grants no locks until earlier leases have ended: it is a new server process, or was promoted",
                 metadata: ["node": "\(node)", "remaining": "\(remaining.inSeconds)"])
         case .node(_, .guardStatus), .node(_, .unconfirmed), .node(_, .mayHaveLostLeases): break
+        case .node(let node, .movedToOtherCluster(let reason)):
+            logger.warning("Lock node leads to another Cluster", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .renewed(let names, let lag, let took):
             metrics.renewed.increment()
             metrics.renewalLag.recordNanoseconds(lag.nanoseconds)

@@ -1,3 +1,5 @@
+import InMemoryLogging
+import Logging
 import RedisLocks
 import TestSupport
 import Testing
@@ -83,6 +85,71 @@ struct ReusedAddressTests {
                     }
                 }
             }
+        }
+    }
+
+    /// Cuts the client's connections to `home` until it has twice asked `stranger` for the map, and takes a lock each time.
+    private func expectLocks(
+        of locks: RedisLocks, named name: String, on home: RedisTestServer, despite stranger: RedisTestServer
+    ) async throws {
+        try stranger.command("CONFIG", "RESETSTAT")
+        try await waitUntil("the client has asked the stranger") {
+            let wasAsked = try stranger.commandCounts()["cluster|slots"] ?? 0 >= 2
+            try home.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
+            let isHome = try await locks.withLock(name, wait: .patient) { _ in try home.command("EXISTS", name) == "1" }
+            try #require(isHome)
+            return wasAsked
+        }
+        #expect(try stranger.command("DBSIZE") == "0")
+    }
+
+    @Test("A seed leads to another Cluster only when no server of the client's own responds, and that is logged")
+    func foreignSeed() async throws {
+        try await RedisTestCluster.with(.init(shards: 1)) { cluster in
+            try await with(.cluster) { other in
+                let home = cluster.servers[0]
+                try await FaultProxy.with(to: home.port) { seed in
+                    let log = InMemoryLogHandler()
+                    let moves = { log.entries.filter { $0.message == "Lock node leads to another Cluster" } }
+                    let nodes = LockNodes.cluster("\(cluster.url),127.0.0.1:\(seed.port)")
+                    let logger = Logger(label: "test") { _ in log }
+                    try await RedisLocks.with(nodes, configuration: .unguarded, logger: logger) { locks in
+                        try await locks.connect()
+                        seed.lead(to: other.port)
+                        try await expectLocks(of: locks, named: "job", on: home, despite: other)
+                        try home.kill()
+                        let lease = try await locks.acquire("job", wait: .patient)
+                        #expect(try other.command("EXISTS", lease.name) == "1")
+                        try await waitUntil("the move is logged") { !moves().isEmpty }
+                        #expect(moves().map(\.level) == [.warning])
+                        #expect("\(moves()[0].metadata)".contains(other.address))
+                    }
+                }
+            }
+        }
+    }
+
+    @Test("A removed server that keeps its id in another Cluster gets no lock")
+    func keptID() async throws {
+        try await withShards { cluster, locks in
+            let name = try cluster.name(onShard: 2)
+            try await locks.connect()
+            let (home, removed) = (cluster.servers[0], cluster.servers[2])
+            try removed.command("FLUSHALL")
+            try removed.command("CLUSTER", "RESET", "SOFT")
+            try removed.command("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+            for server in cluster.servers.prefix(2) {
+                try server.command("CLUSTER", "FORGET", cluster.id(of: removed))
+            }
+            try home.command("CLUSTER", "ADDSLOTSRANGE", "\(RedisTestCluster.slotCount * 2 / 3)", "16383")
+            try await waitUntil("both Clusters serve all slots") {
+                try cluster.servers.allSatisfy { server in
+                    let info = try server.command("CLUSTER", "INFO")
+                    return info.contains("state:ok") && info.contains("slots_assigned:16384")
+                }
+            }
+            try removed.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
+            try await expectLocks(of: locks, named: name, on: home, despite: removed)
         }
     }
 

@@ -184,6 +184,29 @@ struct SharedHostNameTests {
         }
     }
 
+    @Test("One address of a name does not lead to another Cluster, while a further one shows the client's own")
+    func foreignAddress() async throws {
+        try await RedisTestCluster.with(.init(shards: 1)) { cluster in
+            try await RedisTestCluster.with(.init(shards: 1)) { other in
+                let (home, stranger) = (cluster.servers[0], other.servers[0])
+                // The address in the client's map dies later, as when a server restarts elsewhere.
+                let announced = try ByteRelay(to: home.port)
+                try home.command("CONFIG", "SET", "cluster-announce-port", "\(announced.port)")
+                let name = try SharedHostName([home.port, stranger.port])
+                name.resolve(to: ["127.0.0.2"])
+                try await withLocks("redis+cluster://\(name.location)", lookup: name.lookup) { locks in
+                    try await expectLock(of: locks, on: home)
+                    try home.command("CONFIG", "SET", "cluster-announce-port", "0")
+                    // The client takes turns, so it begins with the second address now.
+                    name.resolve(to: ["127.0.0.2", "127.0.0.3"])
+                    announced.stop()
+                    try await expectLock(of: locks, on: home)
+                    #expect(try stranger.command("DBSIZE") == "0")
+                }
+            }
+        }
+    }
+
     @Test("Only the first eight addresses of a name are asked")
     func limit() async throws {
         try await RedisTestServer.with { master in

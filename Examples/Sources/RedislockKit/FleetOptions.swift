@@ -64,7 +64,7 @@ package struct FleetOptions: ParsableArguments {
     @Flag(
         name: .customLong("restart-guard"),
         help: """
-            Make a single node wait after a restart before it grants locks, as Redlock nodes do by default. Use \
+            Make a single node wait before it grants locks even if it is new or empty, as Redlock nodes do by default. Use \
             this flag if your programs set restartGuard to .on. [env: REDISLOCK_RESTART_GUARD]
             """)
     var hasRestartGuard = false

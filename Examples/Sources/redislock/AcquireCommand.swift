@@ -67,7 +67,7 @@ struct AcquireCommand: Operation {
         guard (.milliseconds(100)...set.maximumTTL).contains(ttl ?? set.maximumTTL) else {
             throw ValidationError(
                 "--ttl must be between 100ms and --maximum-ttl, which is \(set.maximumTTL.forPeople). On a single server "
-                    + "without the restart guard or the failover guard, raise --maximum-ttl. Elsewhere all clients must agree on it, and it lengthens every "
+                    + "without --restart-guard or the failover guard, raise --maximum-ttl. Elsewhere all clients must agree on it, and it lengthens every "
                     + "pause, so use redislock run around the job, or a separate server")
         }
         let detached = DetachedLock(lock.key, on: set, logger: log.logger(for: set))

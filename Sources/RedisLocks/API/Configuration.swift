@@ -158,9 +158,9 @@ extension RedisLocks {
 
         /// Whether a node that may have lost its data stops voting until all locks that it granted have expired.
         ///
-        /// The default is ``RestartGuard-swift.enum/automatic``, which turns the guard on only for Redlock. Set it to
-        /// `.on` if locks on a single server must stay exclusive across a restart, and you can do without new locks
-        /// during the quarantine.
+        /// The default is ``RestartGuard-swift.enum/automatic``, under which a single server pauses for about 12 s
+        /// when a client sees that it has restarted or was promoted. Set it to `.on` if a single server must also wait
+        /// when it is new or empty, and you can do without new locks during the longer quarantine.
         public var restartGuard: RestartGuard = .automatic
 
         /// The modes of the restart guard, which puts a node in quarantine if it may have lost locks that are still
@@ -173,8 +173,8 @@ extension RedisLocks {
         /// The guard stores the server's `run_id` and a timestamp on each node, for each key prefix. With that
         /// record, it detects a restart, a server that was emptied or replaced, and a clock that was set back.
         public enum RestartGuard: Sendable, Hashable {
-            /// The guard is on with several nodes. It is off with a single node, whose quarantine would stop all
-            /// locking.
+            /// The guard is on with several nodes. A single server pauses only on evidence of a restart or a promotion,
+            /// and only for as long as its leases last. See `docs/operating/redis.md#restarts`.
             case automatic
             /// The guard is on, even with a single node.
             ///

@@ -20,8 +20,8 @@ extension RedisLocks.Configuration {
 
         let mode: Mode
 
-        /// The default mode, which means `.on(replicas: 2)` for Sentinel and Cluster, and no guard for any other
-        /// set-up.
+        /// The default mode, which means `.on(replicas: 2)` for Sentinel and Cluster, and no failover guard for any other
+        /// set-up. The restart guard then covers a promotion behind a plain URL, and a plain URL of a Cluster is refused.
         public static let automatic = FailoverGuard(mode: .automatic)
 
         /// Turns the guard on for masters that each have the given number of replicas.

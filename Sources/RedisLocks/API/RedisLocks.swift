@@ -133,9 +133,7 @@ public final class RedisLocks: Service, Sendable {
     /// that the server has free memory and accepts writes, or that a pause or a quarantine is over. For a readiness
     /// probe, take a lock as `docs/deploying.md#readiness` shows.
     ///
-    /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable. It also
-    /// accepts and logs a server without an append-only file. `docs/reference/guarantees.md` explains the risk of such
-    /// a server.
+    /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable.
     ///
     /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work,
     ///   ``LockError/Code/quorumUnreachable`` if too few nodes or replicas are available, or ``LockError/Code/closed``

@@ -23,6 +23,18 @@ struct StoredFormatTests {
         }
     }
 
+    @Test("The boot record of a single server keeps its fields")
+    func bootRecord() async throws {
+        try await withClient { server, locks in
+            let runID = try #require(try server.info("server")["run_id"])
+            let end = try #require(Int64(try server.info("server")["server_time_usec"] ?? "")) / 1000 + 62_000
+            let state = "\(runID) - changed \(end) \(end - 62_600) 60000 \(end) 0 60000 \(end + 999_000)"
+            try server.command("HSET", "redis-locks:boot", "state", state, "pause_end", "\(end)")
+            #expect(try await locks.attempt("a").attempt == .paused)
+            #expect(try server.command("HGET", "redis-locks:boot", "state") == state)
+        }
+    }
+
     @Test(
         "The keys of a name keep their layout under a prefix",
         arguments: [

@@ -148,8 +148,8 @@ struct OperatorTests {
             }
             #expect(!result.output.contains("\u{1B}"))
             #expect(!result.output.contains("KILLS"))
-            // What stays is where fencing tokens come from.
-            #expect(try server.command("DBSIZE") == "1")
+            // Only the fencing tokens and the boot record stay.
+            #expect(try server.command("DBSIZE") == "2")
         }
     }
 

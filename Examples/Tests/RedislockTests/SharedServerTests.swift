@@ -85,7 +85,7 @@ struct SharedServerTests {
             let url = server.url(user: "locks", password: "secret")
             #expect(try await Tool.ask("run --key seat:{hall}:A12 --occurrence 1 -- true", on: url).status == 0)
             #expect(try server.send(["ACL", "LOG"]) == .array([]))
-            let refused = try await Tool.ask("run --key seat:{stage}:A1 -- true", on: url)
+            let refused = try await Tool.ask("run --unsafe-no-restart-guard --key seat:{stage}:A1 -- true", on: url)
             #expect(refused.status == 78 && refused.errors.contains("\"{stage}:fence\""), "\(refused)")
         }
     }

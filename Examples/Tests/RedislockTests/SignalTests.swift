@@ -59,7 +59,7 @@ struct SignalTests {
             #expect(result.output == "")
             #expect(result.errors.contains("before the command was started"))
             #expect(try server.command("GET", "job") == "somebody")
-            #expect(try server.command("DBSIZE") == "1")
+            #expect(try server.command("DBSIZE") == "2" && server.command("EXISTS", "redis-locks:boot") == "1")
         }
     }
 

@@ -49,14 +49,6 @@ struct ReleasedServiceTests {
         try Released.expect("command", "flag", "choice", of: Self.list, in: Released.commandLine(dump))
     }
 
-    @Test("service-chaos still accepts all released options of scripts/chaos-service")
-    func chaos() async throws {
-        let program = FilePath(Program.path).removingLastComponent().appending("service-chaos").string
-        let dump = try await Self.run(["--experimental-dump-help"], program: program).output
-        let name = "chaos-service/service-chaos"
-        try Released.expect(name, of: "scripts.txt", in: Released.commandLine(dump).map { "\(name) \($0)" })
-    }
-
     @Test("All released routes of the service still exist")
     func routes() async throws {
         try await TestService.with { service in

@@ -33,7 +33,7 @@ extension RedisLocks {
         ///
         /// **Set the same value in all processes.** It determines how long a node that may have lost data grants no
         /// locks (see ``restartGuard-swift.property`` and ``failoverGuard-swift.property``). Lower it to shorten that
-        /// time. Before you raise it, read `docs/reference/locks-in-detail.md#long-steps`.
+        /// time. By default, a single server's pause depends on the ``ttl`` instead. Before you raise it, read `docs/reference/locks-in-detail.md#long-steps`.
         public var maximumTTL: Duration = .seconds(60)
 
         /// The text with which all keys and channels of this client begin, for a shared or sharded server.
@@ -160,7 +160,8 @@ extension RedisLocks {
         ///
         /// The default is ``RestartGuard-swift.enum/automatic``, under which a single server pauses for about 12 s
         /// when a client sees that it has restarted or was promoted. Set it to `.on` if a single server must also wait
-        /// when it is new or empty, and you can do without new locks during the longer quarantine.
+        /// when it is new or empty, and you can do without new locks during the longer quarantine. With `.on`, the
+        /// client neither leaves an old primary nor writes back the records of jobs.
         public var restartGuard: RestartGuard = .automatic
 
         /// The modes of the restart guard, which puts a node in quarantine if it may have lost locks that are still

@@ -116,8 +116,7 @@ final class LockClient: Sendable {
     }
 
     private nonisolated(nonsending) func wait(for request: LockRequest) async -> AcquireResult {
-        // A job that names no wait must not be skipped because of a pause.
-        let waitsOutPauses: Bool = configuration.waitsOutPauses || request.outageWaitEnd != nil
+        let waitsOutPauses: Bool = configuration.waitsOutPauses || request.waitsOutPauses
         let mayWaitOut = waitsOutPauses && request.longestWait > .zero && request.handle == nil
         var result: AcquireResult =
             if request.handle != nil {

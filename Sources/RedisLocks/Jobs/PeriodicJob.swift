@@ -70,8 +70,11 @@ struct PeriodicJob {
         _ body: LockBody.Closure<Result>, _ guarantee: RunGuarantee, ttl: Duration?, wait: Wait?,
         isolation: isolated (any Actor)?
     ) async throws -> RunOutcome<Result> {
+        // A job that names no wait must not be skipped because of a pause.
+        let waitsOutPauses: Bool = wait == nil
         let wait: Wait? = wait ?? (guarantee == .untilDone ? .milliseconds(occurrence.period) : nil)
         var request: LockRequest = try client.request([occurrence.name.string], ttl: ttl, wait: wait, hasBody: true)
+        request.waitsOutPauses = waitsOutPauses
         if wait == nil { request.waitOnlyForServers() }
         let scope = LeaseScope(client: client, request: request, mode: .confirmed, mayBeHeld: true)
         // This error is thrown after the scope. Inside, it would count as an error of the job, which has not run.

@@ -71,7 +71,7 @@ struct ServerFacts: Equatable {
         if needsRunID && runID.isEmpty {
             return
                 "does not report its run_id, which Redlock and the restart guard need to identify a server; "
-                + "allow INFO, or use one node without the restart guard"
+                + "allow INFO, or use one node without `restartGuard = .on`"
         }
         if let major = version.split(separator: ".").first.flatMap({ Int($0) }), major < 5 {
             return "is Redis \(version); 5.0 or later is needed, 6.2 or later recommended"

@@ -115,7 +115,7 @@ extension LockError {
         guard case .quarantined(let remaining) = report.outcome else { return nil }
         return
             "\(report.node) is a new server process or was promoted, and may lack locks that are still held. It grants "
-            + "none for another \(remaining.inSeconds); try again then, or set `waitsOutPauses`."
+            + "none for another \(remaining.inSeconds); try again then."
     }
 
     private static func unreachable(_ names: [String], _ reports: [NodeReport], waited: Duration, _ advice: InitAdvice)

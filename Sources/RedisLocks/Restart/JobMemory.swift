@@ -23,11 +23,11 @@ struct JobMemory {
 
     mutating func note(_ reply: NodeReply, to request: NodeRequest) {
         switch (request, reply) {
-        case (.occurrence(let occurrence), .occurrence(.due)):
-            guard let runID = occurrence.runID else { return }
+        case (.occurrence(let occurrence), .occurrence(let verdict)):
             update(occurrence.name) {
-                $0.run = "\(occurrence.instant) \(String(decoding: runID.bytes, as: UTF8.self))"
                 $0.retention = max($0.retention, occurrence.retention)
+                guard verdict == .due, let runID = occurrence.runID else { return }
+                $0.run = "\(occurrence.instant) \(String(decoding: runID.bytes, as: UTF8.self))"
             }
         case (.lastRun(let name, _), .lastRun(let run)): update(name) { $0.run = run?.record }
         case (.lastAttempt(let name, let written, let retention), .lastAttempt(let read)):
@@ -43,7 +43,7 @@ struct JobMemory {
         var job: RememberedJob =
             recent.removeValue(forKey: name) ?? older.removeValue(forKey: name) ?? RememberedJob(name: name)
         change(&job)
-        guard job.run != nil || job.attempt != nil else { return }
+        guard job != RememberedJob(name: name) else { return }
         if recent.count == Self.generationSize { (older, recent) = (recent, [:]) }
         recent[name] = job
     }

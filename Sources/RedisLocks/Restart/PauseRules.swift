@@ -16,6 +16,7 @@ package struct PauseRules: Sendable {
 
         /// The record of the process before, if this client has seen the change.
         var former: BootRecord? { known.flatMap { process.succeeds($0.process) ? $0 : nil } }
+        var lastResponseOfFormer: Int64? { former == nil ? nil : lastResponse }
         var isPromoted: Bool { !process.promotion.isEmpty }
     }
 
@@ -68,7 +69,7 @@ package struct PauseRules: Sendable {
     private func hasEvidence(_ encounter: Encounter, stored: BootRecord?) -> Bool {
         if stored != nil || encounter.former != nil { return true }
         // The replica may have missed the record, too. A client that knew this process sees a flush instead.
-        return encounter.isPromoted && encounter.known == nil && encounter.sharesRecord
+        return encounter.isPromoted && encounter.known == nil && encounter.sharesRecord && writes
     }
 
     private func isWhole(_ encounter: Encounter, stored: BootRecord) -> Bool {
@@ -79,8 +80,13 @@ package struct PauseRules: Sendable {
     /// Another client has been here first, and may have known less.
     private func joining(_ stored: BootRecord, _ encounter: Encounter, at now: Int64) -> BootRecord {
         let isNewcomerInPause: Bool = encounter.known == nil && stored.remainingPause(at: now) != nil
-        guard stored.origin != .whole, encounter.former != nil || isNewcomerInPause else { return stored }
-        let longer: BootRecord = pausing(stored, encounter, at: now)
+        guard encounter.former != nil || isNewcomerInPause else { return stored }
+        // Even a whole process lacks what another one has granted while both were running.
+        let hasRunBeside: Bool = encounter.lastResponseOfFormer ?? 0 > stored.contact + Self.tolerance
+        guard stored.origin != .whole || hasRunBeside else { return stored }
+        var longer: BootRecord = stored
+        if stored.remainingPause(at: now) == nil { longer.coveredLifetime = 0 }
+        longer = pausing(longer, encounter, at: now)
         return longer.pauseEnd > max(stored.pauseEnd + Self.tolerance, now) ? longer : stored
     }
 
@@ -89,13 +95,14 @@ package struct PauseRules: Sendable {
         if record.origin == .new {
             record.pauseStart = encounter.started ?? record.contact + (encounter.isPromoted ? Self.moveTime : 0)
         }
-        if encounter.former != nil { record.pauseStart = max(record.pauseStart, encounter.lastResponse ?? 0) }
+        let lastResponse: Int64 = encounter.lastResponseOfFormer ?? .min
+        record.pauseStart = max(record.pauseStart, lastResponse)
         let remembered: Int64 = encounter.former?.lifetimes.current(at: now).longest ?? 0
         record.coveredLifetime = max(record.coveredLifetime, usualLifetime, remembered)
         record.origin = .changed
         let length: Duration =
             .milliseconds(record.coveredLifetime) * (1 + driftFactor) + RedisLocks.Configuration.guardBeyondLeases
-        let latest: Int64 = min(record.pauseStart, record.contact) + Self.longestPause
+        let latest: Int64 = min(record.pauseStart, max(record.contact, lastResponse)) + Self.longestPause
         record.pauseEnd = max(record.pauseEnd, min(record.pauseStart + length.milliseconds, latest))
         return record
     }

@@ -36,7 +36,7 @@ package struct ReplicationReading: Sendable, Equatable {
 /// Leaves an old primary that stays up after a failover. Its only sign of that is a replica that is gone.
 final class ReplicaWatch {
     private static let interval: Duration = .seconds(1)
-    /// How often a client that takes locks looks whether a server without replicas has got some.
+    /// A server may get its first replica later, as it does after each restart.
     private static let intervalWithoutReplicas: Duration = .seconds(5)
 
     private let primary: any WatchedPrimary
@@ -44,8 +44,6 @@ final class ReplicaWatch {
     /// Changes with each connection, so that answers about an earlier one are ignored.
     private var generation: Int = 0
     private var timer: TimerID?
-    /// Set while the server is not watched regularly.
-    private var nextLook: Instant?
     private var mostReplicas: Int = 0
     private var isAskingAddress: Bool = false
 
@@ -56,37 +54,28 @@ final class ReplicaWatch {
 
     func start() {
         stop()
-        mostReplicas = 0
         guard let reading = primary.replicationAtHandshake else { return }
         mostReplicas = reading.healthyReplicas
-        planNext(isRegular: reading.hasHadReplicas)
+        planNext(hasHadReplicas: reading.hasHadReplicas)
     }
 
     func stop() {
         generation += 1
-        nextLook = nil
         if let timer = timer.take() { timers.cancel(timer) }
     }
 
-    func noteActivity() {
-        if let nextLook, timers.now >= nextLook { look(isRegular: false) }
+    private func planNext(hasHadReplicas: Bool) {
+        let interval: Duration = hasHadReplicas ? Self.interval : Self.intervalWithoutReplicas
+        timer = timers.schedule(at: timers.now + interval) { [weak self] in self?.look(hasHadReplicas: hasHadReplicas) }
     }
 
-    private func planNext(isRegular: Bool) {
-        guard isRegular else {
-            nextLook = timers.now + Self.intervalWithoutReplicas
-            return
-        }
-        timer = timers.schedule(at: timers.now + Self.interval) { [weak self] in self?.look(isRegular: true) }
-    }
-
-    private func look(isRegular: Bool) {
-        (timer, nextLook) = (nil, nil)
+    private func look(hasHadReplicas: Bool) {
+        timer = nil
         primary.readReplication { [self, generation] reading in
             guard generation == self.generation else { return }
-            let isRegular: Bool = isRegular || reading?.hasHadReplicas == true
-            planNext(isRegular: isRegular)
-            if isRegular { judge(reading) }
+            let hasHadReplicas: Bool = hasHadReplicas || reading?.hasHadReplicas == true
+            planNext(hasHadReplicas: hasHadReplicas)
+            if hasHadReplicas { judge(reading) }
         }
     }
 

@@ -56,7 +56,7 @@ package final class RestartAwareNode: MasterNode {
 
     private func acquire(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
         guard check.isComplete, remainingDelay == 0 else { return deferAcquire(until: deadline, completion) }
-        noteLease(of: request.ttl)
+        record.note(lifetime: request.ttl)
         var request: AcquireRequest = request
         request.checkedProcess = record.view?.processHash
         request.guardTime =
@@ -81,16 +81,11 @@ package final class RestartAwareNode: MasterNode {
     private func extend(
         _ request: NodeRequest, by lifetime: Int64, deadline: Instant, _ completion: @escaping Completion
     ) {
-        noteLease(of: lifetime)
+        record.note(lifetime: lifetime)
         node.send(request, deadline: deadline) { [self] response, reading in
             if response == .reply(.extended) { leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime)) }
             completion(response, reading)
         }
-    }
-
-    private func noteLease(of lifetime: Int64) {
-        record.note(lifetime: lifetime)
-        replicas?.noteActivity()
     }
 
     private var remainingPause: Int64? { record.view?.record.remainingPause(at: record.now) }

@@ -21,6 +21,8 @@ package struct LockRequest: Sendable {
     let hasBody: Bool
     /// Whether the request prolongs a wait that began at `started` and ended during a pause.
     var isProlonged: Bool = false
+    /// Whether the request outlasts a pause of the servers, even if the client's other requests do not.
+    var waitsOutPauses: Bool = false
     var claimPolicy: WaiterClaimPolicy = .standard
     /// Called with each new position in the server's queue.
     var onPosition: (@Sendable (Int) -> Void)?

@@ -118,4 +118,18 @@ struct RestartPauseTests {
             #expect(outcomes == [.alreadyDone, .ran(2)])
         }
     }
+
+    @Test(
+        "A job whose period is shorter than the pause runs afterwards",
+        arguments: [RunGuarantee.atMostOnce, .untilDone])
+    func shortPeriod(guarantee: RunGuarantee) async throws {
+        try await LockTestBed.with { bed in
+            try await bed.locks.connect()
+            bed.nodes[0].restart()
+            let outcome = try await bed.advanceUntilDone {
+                try await bed.locks.runOnce("job", every: .seconds(5), guarantee: guarantee) { _ in 1 }
+            }
+            #expect(outcome == .ran(1))
+        }
+    }
 }

@@ -15,7 +15,9 @@ actor NodeRig {
     private init(_ url: String, _ configuration: RedisLocks.Configuration) throws {
         reactor = try Reactor()
         prefix = configuration.keyPrefix
-        factory = try NodeFactory(.node(url), configuration: configuration)
+        // A request with a longer ttl than this would be preceded by a write of the boot record.
+        factory = try NodeFactory(
+            .node(url), configuration: configuration.with { ($0.ttl, $0.maximumTTL) = (.seconds(600), .seconds(600)) })
     }
 
     static func with(

@@ -81,7 +81,8 @@
             }
             #expect(try server.execute(last.take).grantedToken != nil)
             try server.execute(last.leave)
-            #expect(try server.redis.command("KEYS", "*") == Keyspace.unprefixed.sequenceKey)
+            #expect(try server.redis.command("KEYS", "*:fence") == Keyspace.unprefixed.sequenceKey)
+            #expect(try server.redis.command("EXISTS", "x") == "0")
         }
 
         private func count(_ request: NodeRequest, on server: QueueServer) throws -> (NodeResponse, commands: Int) {

@@ -44,6 +44,57 @@ struct PromotionTests {
         }
     }
 
+    @Test("An idle client also watches a replica that has come after it")
+    func laterReplica() async throws {
+        try await withServers(2) { servers in
+            try await FaultProxy.with(to: servers[0].port) { address in
+                try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+                    try await locks.connect()
+                    try servers[0].command("CONFIG", "SET", "repl-diskless-sync-delay", "0")
+                    try servers[1].command("REPLICAOF", "127.0.0.1", "\(servers[0].port)")
+                    try await servers[0].waitForReplicas(1)
+                    try servers[1].command("REPLICAOF", "NO", "ONE")
+                    address.lead(to: servers[1].port)
+                    try await waitUntil("the client has left") {
+                        try servers[0].info("clients")["connected_clients"] == "1"
+                    }
+                }
+            }
+        }
+    }
+
+    @Test("A server pauses when the address returns to it, although it has been a master all the time")
+    func addressReturns() async throws {
+        try await withServers(2) { servers in
+            try await FaultProxy.with(to: servers[0].port) { address in
+                try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+                    try await locks.initialize()
+                    // The record is an hour old.
+                    var state = try servers[0].command("HGET", "redis-locks:boot", "state").split(separator: " ")
+                    state[3] = "\(try #require(Int64(state[3])) - 3_600_000)"
+                    try servers[0].command("HSET", "redis-locks:boot", "state", state.joined(separator: " "))
+                    for server in servers.reversed() {
+                        address.lead(to: server.port)
+                        address.cut()
+                        try await locks.connect()
+                        #expect(try await stranger(at: server.url) == .paused)
+                    }
+                }
+            }
+        }
+    }
+
+    @Test("A client that only reads reports no pause on a promoted server whose clients keep no record")
+    func reader() async throws {
+        try await withPair { _, replica, _ in
+            try replica.command("REPLICAOF", "NO", "ONE")
+            try await RedisLocks.with(.node(replica.url), configuration: .patient.with { $0.takesLocks = false }) {
+                let status = try await $0.status(of: "a")
+                #expect(status.nodes[0].quarantine == nil)
+            }
+        }
+    }
+
     @Test("The death of a replica stops nothing, and no lock waits for a replica")
     func deadReplica() async throws {
         try await withPair { _, replica, address in

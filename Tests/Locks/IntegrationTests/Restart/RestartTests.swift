@@ -154,6 +154,20 @@ struct RestartTests {
         }
     }
 
+    @Test("A process that has only skipped a yearly job writes its record back for two years")
+    func retention() async throws {
+        try await withLocks { server, locks in
+            let year = Duration.seconds(365 * 86_400)
+            try await RedisLocks.with(.node(server.url), configuration: .patient) {
+                _ = try await $0.runOnce("job", every: year) { _ in }
+            }
+            try await locks.runOnce("job", every: year) { _ in }
+            try server.restartEmpty()
+            try await locks.connect()
+            #expect(try Int(server.command("TTL", "{job}:job:{done}:fence")) ?? 0 > 700 * 86_400)
+        }
+    }
+
     @Test(
         "A job's record replaces only an earlier one",
         arguments: [

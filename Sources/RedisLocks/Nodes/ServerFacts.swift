@@ -54,6 +54,9 @@ struct ServerFacts: Equatable {
             caveats.append(
                 "does not report in INFO whether it may evict keys: make sure of `maxmemory-policy noeviction`")
         }
+        if runID.isEmpty {
+            caveats.append("does not report its run_id in INFO, so this client cannot notice a restart")
+        }
         return caveats
     }
 

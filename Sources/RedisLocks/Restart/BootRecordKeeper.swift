@@ -19,7 +19,9 @@ final class BootRecordKeeper {
         let time: Instant
         let known: BootRecord?
         let lastResponse: Instant?
+        /// `nil` until the server has been asked, which is rarely necessary.
         var isDurable: Bool?
+        var wasFlushed: Bool?
     }
 
     /// Each further write follows one that another client has won, so this many are rare.
@@ -114,7 +116,10 @@ final class BootRecordKeeper {
         storedState = reading.state
         let stored = BootRecord(reading)
         guard let process = server.process?.id else { return finish(.nonsense) }
-        if needsDurability(stored) { return checkDurability(writes: writes) }
+        if needsDurability(stored) { return ask(server.checkDurability, for: \.isDurable, writes: writes) }
+        if stored == nil, !process.promotion.isEmpty, let handshake, handshake.wasFlushed == nil {
+            return ask(server.checkFlush, for: \.wasFlushed, writes: writes)
+        }
         var record: BootRecord = decide(stored, for: process)
         record.lifetimes.add(unsavedLifetime, at: reading.now)
         view = View(record: record, isStored: true, process: process, processHash: process.hashValue)
@@ -131,6 +136,7 @@ final class BootRecordKeeper {
             let encounter = PauseRules.Encounter(
                 process: process, contact: serverTime(of: handshake.time),
                 started: handshake.process.started.map(serverTime), isDurable: handshake.isDurable == true,
+                wasFlushed: handshake.wasFlushed == true,
                 sharesRecord: !isRefused, known: handshake.known, lastResponse: handshake.lastResponse.map(serverTime))
             record = rules.record(after: encounter, stored: stored, at: now)
         }
@@ -143,10 +149,13 @@ final class BootRecordKeeper {
         return handshake.process.id.succeeds(stored.process)
     }
 
-    private func checkDurability(writes: Int) {
+    private func ask(
+        _ question: (Instant, @escaping (Bool) -> Void) -> Void, for fact: WritableKeyPath<Handshake, Bool?>,
+        writes: Int
+    ) {
         let asked: ServerProcess.ID? = handshake?.process.id
-        server.checkDurability(deadline: timers.now + timeout) { [self] isDurable in
-            if handshake?.process.id == asked { handshake?.isDurable = isDurable }
+        question(timers.now + timeout) { [self] answer in
+            if handshake?.process.id == asked { handshake?[keyPath: fact] = answer }
             exchange(nil, writes: writes)
         }
     }

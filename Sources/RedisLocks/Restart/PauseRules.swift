@@ -7,7 +7,8 @@ package struct PauseRules: Sendable {
         var contact: Int64
         /// See ``ServerProcess/started``.
         var started: Int64?
-        var isDurable: Bool = false
+        var isDurable: Bool
+        var wasFlushed: Bool
         /// Without a shared record, nobody can tell whether a promotion has had its pause.
         var sharesRecord: Bool = true
         /// The record that this client had before, which may be one of the same process.
@@ -68,8 +69,9 @@ package struct PauseRules: Sendable {
 
     private func hasEvidence(_ encounter: Encounter, stored: BootRecord?) -> Bool {
         if stored != nil || encounter.former != nil { return true }
-        // The replica may have missed the record, too. A client that knew this process sees a flush instead.
-        return encounter.isPromoted && encounter.known == nil && encounter.sharesRecord && writes
+        // A promoted replica may have missed the record, too, unless a flush explains why there is none.
+        guard !encounter.wasFlushed, encounter.known == nil else { return false }
+        return encounter.isPromoted && encounter.sharesRecord && writes
     }
 
     private func isWhole(_ encounter: Encounter, stored: BootRecord) -> Bool {

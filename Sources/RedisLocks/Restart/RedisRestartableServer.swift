@@ -74,6 +74,13 @@ final class RedisRestartableServer: RestartableServer, WatchedPrimary {
         }
     }
 
+    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void) {
+        node.connection.submit(RedisCommand("INFO", "commandstats"), deadline: deadline) { result in
+            let info = ServerInfo([(try? result.get()) ?? .null])
+            completion(["cmdstat_flushall", "cmdstat_flushdb"].contains { info[$0]?.hasPrefix("calls=0,") == false })
+        }
+    }
+
     /// An error that we do not know is lasting here, because locks must not depend on the record.
     private func reply(_ result: Result<RedisValue, RedisError>) -> Result<RedisValue, NodeFailure> {
         guard var failure = node.response(to: result, { _ in .pong }).failure else {

@@ -22,6 +22,9 @@ package protocol RestartableServer: AnyObject {
     /// Finds out whether the server keeps every write that it has acknowledged. Answers `false` if it cannot tell.
     func checkDurability(deadline: Instant, completion: @escaping (Bool) -> Void)
 
+    /// Finds out whether the process has executed a flush. Answers `false` if it cannot tell.
+    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void)
+
     /// Writes a job's records back, unless the server's are later.
     func restore(_ job: RememberedJob, deadline: Instant, completion: @escaping (NodeFailure?) -> Void)
 }

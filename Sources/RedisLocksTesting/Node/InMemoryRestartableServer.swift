@@ -23,6 +23,9 @@ final class InMemoryRestartableServer: RestartableServer {
         soon { [server] in completion(server.isDurable) }
     }
 
+    /// Only a promoted server is asked, and these are never promoted.
+    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void) { soon { completion(false) } }
+
     func restore(_ job: RememberedJob, deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
         server.withRedis { $0.restore(job, at: $1) }
         soon { completion(nil) }

@@ -95,6 +95,16 @@ struct PromotionTests {
         }
     }
 
+    @Test("A flush starts no pause on a server that was once promoted", arguments: ["FLUSHALL", "FLUSHDB"])
+    func flush(command: String) async throws {
+        try await withPair { _, replica, _ in
+            try replica.command("REPLICAOF", "NO", "ONE")
+            #expect(try await stranger(at: replica.url) == .paused)
+            try replica.command(command)
+            #expect(try await stranger(at: replica.url) == .granted)
+        }
+    }
+
     @Test("The death of a replica stops nothing, and no lock waits for a replica")
     func deadReplica() async throws {
         try await withPair { _, replica, address in

@@ -36,6 +36,11 @@ final class SimulatedAddress: RestartableServer, WatchedPrimary {
             by: deadline, { $1(.success($0.server.isDurable)) }, completion: { completion($0 == .success(true)) })
     }
 
+    /// No scenario flushes a server.
+    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void) {
+        client.afterIteration { completion(false) }
+    }
+
     func restore(_ job: RememberedJob, deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
         master.call(by: deadline) { session, reply in
             session.write { $0.tags[0].restore(job, at: session.server.wall) }

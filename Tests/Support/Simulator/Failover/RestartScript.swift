@@ -51,8 +51,10 @@ struct RestartScript {
         old.crash()
         wait(.ms(1), .ms(500))
         old.start(fromSnapshot: false)
-        contend()
+        let isStrangerFirst: Bool = world.loop.random.chance(500)
+        if isStrangerFirst { contend() }
         world.loop.run(for: .ms(150))
+        if !isStrangerFirst { contend() }
         if world.log.history.operations[witnessed].ended == nil {
             world.report(Violation(.lossToldLate, "A holder has not noticed the restart.", operations: [witnessed]))
         }

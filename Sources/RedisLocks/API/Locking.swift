@@ -1,5 +1,4 @@
-// Each call describes a `NamedLock`, which does the work. Each copy of it enlarges the async frame, and a
-// waiting task takes another kilobyte if that frame does not fit into its first slab of memory.
+// Each call describes a `NamedLock`, which does the work.
 extension RedisLocks {
     // MARK: Running a body
 
@@ -205,9 +204,14 @@ extension RedisLocks {
         _ name: String, as mode: LockMode = .exclusive, ttl: Duration? = nil, wait: Wait? = nil,
         onPosition: (@Sendable (Int) -> Void)? = nil
     ) async throws(LockError) -> Lease {
-        let request: LockRequest = try lock(name, as: mode, ttl: ttl).request(
-            wait: wait, hasBody: false, onPosition: onPosition)
-        return try await client.acquire(request)
+        try await client.acquire(request(name, as: mode, ttl: ttl, wait: wait, onPosition: onPosition))
+    }
+
+    @inline(never)  // Keeps the async frames of a waiting task small.
+    private func request(
+        _ name: String, as mode: LockMode, ttl: Duration?, wait: Wait?, onPosition: (@Sendable (Int) -> Void)?
+    ) throws(LockError) -> LockRequest {
+        try lock(name, as: mode, ttl: ttl).request(wait: wait, hasBody: false, onPosition: onPosition)
     }
 
     /// Waits for a lock on several names, and acquires all of them or none.
@@ -221,8 +225,7 @@ extension RedisLocks {
     public func acquire(
         _ names: some Collection<String>, ttl: Duration? = nil, wait: Wait? = nil
     ) async throws(LockError) -> Lease {
-        let request: LockRequest = try lock(names, ttl: ttl).request(wait: wait, hasBody: false)
-        return try await client.acquire(request)
+        try await lock(names, ttl: ttl).acquire(wait: wait)
     }
 
     /// Acquires a lock if it is free, and returns `nil` otherwise.

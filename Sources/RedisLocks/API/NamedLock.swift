@@ -133,6 +133,7 @@ extension RedisLocks {
             return lock
         }
 
+        @inline(never)  // Keeps the async frames of a waiting task small.
         func scope(wait: Wait?, mayBeHeld: Bool = false, onPosition: (@Sendable (Int) -> Void)? = nil) throws(LockError)
             -> LeaseScope
         {

@@ -116,26 +116,24 @@ final class LockClient: Sendable {
     }
 
     private nonisolated(nonsending) func wait(for request: LockRequest) async -> AcquireResult {
-        let waitsOutPauses: Bool = configuration.waitsOutPauses || request.waitsOutPauses
-        let mayWaitOut = waitsOutPauses && request.longestWait > .zero && request.handle == nil
-        var result: AcquireResult =
-            if request.handle != nil {
-                await resume(request)
-            } else if mayWaitOut {
-                await waitOutPauses(for: request)
-            } else {
-                await waitOnce(for: request)
-            }
-        if case .failed(let error) = result, error.code == .waitTimedOut {
-            result = await makeUpForStartDelay(of: request) ?? result
-        }
+        let isPlain: Bool = request.handle == nil && !waitsOutPauses(request) && engine.startDelay.isOver
+        let result: AcquireResult = isPlain ? await waitOnce(for: request) : await waitInSteps(for: request)
         observer.tell(result, of: request, on: engine.runtime.timers)
         return result
     }
 
-    @inline(never)
-    private nonisolated(nonsending) func makeUpForStartDelay(of request: LockRequest) async -> AcquireResult? {
-        guard request.handle == nil, let lost = engine.startDelay.lostWait(of: request, at: now) else { return nil }
+    private func waitsOutPauses(_ request: LockRequest) -> Bool {
+        (configuration.waitsOutPauses || request.waitsOutPauses) && request.longestWait > .zero
+    }
+
+    @inline(never)  // Keeps the async frames of a waiting task small.
+    private nonisolated(nonsending) func waitInSteps(for request: LockRequest) async -> AcquireResult {
+        guard request.handle == nil else { return await resume(request) }
+        let result: AcquireResult =
+            waitsOutPauses(request) ? await waitOutPauses(for: request) : await waitOnce(for: request)
+        guard case .failed(let error) = result, error.code == .waitTimedOut,
+            let lost = engine.startDelay.lostWait(of: request, at: now)
+        else { return result }
         return await waitOnce(for: engine.prolonging(request, by: lost))
     }
 

@@ -87,6 +87,7 @@ final class AttemptDriver {
         let now = context.now
         let vote = context.nodes.vote(in: response, of: node, times: terms.times)
         if context.runtime.measuresLatency { latencies[node] = now - round.sent }
+        if case .reply = vote, !vote.isDeferral { context.startDelay.noteVote() }
         if case .reply(.heldByTickets) = vote { hasMetQueue = true }
         let action = round.answered(by: node, with: vote, absences: context.nodes.health.absences, at: now)
         if round.state != .granted, !vote.isDeferral { tell(.vote(vote, node: node)) }

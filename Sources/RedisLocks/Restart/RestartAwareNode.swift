@@ -4,6 +4,15 @@ import Reactor
 /// A single server under the automatic restart guard. It grants no lock for a while if there is evidence that a restart
 /// or a promotion may have lost leases.
 package final class RestartAwareNode: MasterNode {
+    /// What an acquire needs from the record. It is kept for a moment, because working it out costs 3 % of a lock.
+    private struct Permit {
+        let process: Int?
+        let guardTime: Int64
+        /// The longest lifetime of a lease for which it holds.
+        let lifetime: Int64
+        let end: Instant
+    }
+
     package var onEvent: ((NodeEvent) -> Void)?
 
     let node: any MasterNode
@@ -17,6 +26,7 @@ package final class RestartAwareNode: MasterNode {
     private var reportedPause: ServerProcess.ID?
     /// When this client's leases end at the latest.
     private var leasesEnd: Instant
+    private var permit: Permit?
 
     /// - Parameter timeout: for each request that checks a server process.
     package init(
@@ -29,7 +39,10 @@ package final class RestartAwareNode: MasterNode {
         leasesEnd = timers.now
         check = ProcessCheck(server, rules: rules, timers: timers, timeout: timeout)
         replicas = primary.map { ReplicaWatch($0, timers: timers) }
-        check.onRecord = { [weak self] in self?.reportPause(self?.remainingPause) }
+        check.onRecord = { [weak self] in
+            self?.permit = nil
+            self?.reportPause(self?.remainingPause)
+        }
         node.onEvent = { [weak self] in self?.observe($0) }
         server.isUrgent = { [weak self] in self.map { $0.timers.now < $0.leasesEnd } ?? false }
     }
@@ -55,22 +68,33 @@ package final class RestartAwareNode: MasterNode {
     // MARK: Leases
 
     private func acquire(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
-        guard check.isComplete, remainingDelay == 0 else { return deferAcquire(until: deadline, completion) }
-        record.note(lifetime: request.ttl)
+        guard let permit = permit(for: request.ttl) else { return deferAcquire(until: deadline, completion) }
         var request: AcquireRequest = request
-        request.checkedProcess = record.view?.processHash
-        request.guardTime =
-            record.view?.isStored == true ? AcquireRequest.recordedPause : remainingPause.map { -max($0, 2) } ?? 0
+        request.checkedProcess = permit.process
+        request.guardTime = permit.guardTime
         node.send(.acquire(request), deadline: deadline) { [self, lifetime = request.ttl] response, reading in
             switch response {
             case .reply(.granted): leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime))
-            case .reply(.quarantined) where request.checkedProcess != server.process?.id.hashValue:
+            case .reply(.quarantined) where permit.process != server.process?.id.hashValue:
                 return deferAcquire(until: deadline, completion)
             case .reply(.quarantined(let remaining)): reportPause(remaining)
             default: break
             }
             completion(response, reading)
         }
+    }
+
+    /// `nil` if the acquire has to wait for the check or the delay.
+    private func permit(for lifetime: Int64) -> Permit? {
+        if let permit, lifetime <= permit.lifetime, timers.now < permit.end { return permit }
+        guard check.isComplete, remainingDelay == 0 else { return nil }
+        record.note(lifetime: lifetime)
+        let ownPause: Int64? = remainingPause.map { -max($0, 2) }
+        permit = Permit(
+            process: record.view?.processHash,
+            guardTime: record.view?.isStored == true ? AcquireRequest.recordedPause : ownPause ?? 0, lifetime: lifetime,
+            end: timers.now + (ownPause == nil ? .milliseconds(100) : .zero))
+        return permit
     }
 
     /// The engine asks again with a new deadline, so that neither the check nor the delay uses up a request's time.

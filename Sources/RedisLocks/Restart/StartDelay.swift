@@ -1,8 +1,17 @@
 import Reactor
+import Synchronization
 
 /// When the delay of a server that has just started ends. The engine learns it, and waiting tasks read it.
 final class StartDelay: Sendable {
     private let end = OutlinedMutex<Instant?>(nil)
+    private let hasVote = Atomic<Bool>(false)
+
+    /// Only a client's first acquires can be delayed.
+    var isOver: Bool { hasVote.load(ordering: .relaxed) }
+
+    func noteVote() {
+        if !isOver { hasVote.store(true, ordering: .relaxed) }
+    }
 
     func note(end instant: Instant) { end.withLock { $0 = instant } }
 

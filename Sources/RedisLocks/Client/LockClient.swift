@@ -96,8 +96,7 @@ final class LockClient: Sendable {
     }
 
     nonisolated(nonsending) func acquire(_ request: LockRequest) async throws(LockError) -> Lease {
-        let result: AcquireResult = observer.isTracing ? await waitInSpan(for: request) : await wait(for: request)
-        switch result {
+        switch await wait(for: request) {
         case .failed(let error): throw error
         case .granted(let grant):
             guard Task.isCancelled else { return Lease(handle: LeaseHandle(grant, of: self)) }
@@ -108,16 +107,21 @@ final class LockClient: Sendable {
         }
     }
 
-    /// Inlining this would enlarge the async frame of `acquire`. That frame would then no longer fit into a task's first
-    /// slab of memory, and each waiting task would take another kilobyte.
-    @inline(never)
-    private nonisolated(nonsending) func waitInSpan(for request: LockRequest) async -> AcquireResult {
-        await observer.trace(request) { await wait(for: request) }
-    }
-
+    /// Each call that passes the request adds a copy of it to the caller's async frame. If the frames outgrow a task's
+    /// slabs of memory, each waiting task takes another kilobyte, so all rare cases share one call.
     private nonisolated(nonsending) func wait(for request: LockRequest) async -> AcquireResult {
         let isPlain: Bool = request.handle == nil && !waitsOutPauses(request) && engine.startDelay.isOver
-        let result: AcquireResult = isPlain ? await waitOnce(for: request) : await waitInSteps(for: request)
+        guard isPlain, !observer.isTracing else { return await waitInRareCase(for: request) }
+        return told(await waitOnce(for: request), of: request)
+    }
+
+    @inline(never)
+    private nonisolated(nonsending) func waitInRareCase(for request: LockRequest) async -> AcquireResult {
+        guard observer.isTracing else { return told(await waitInSteps(for: request), of: request) }
+        return await observer.trace(request) { told(await waitInSteps(for: request), of: request) }
+    }
+
+    private func told(_ result: AcquireResult, of request: LockRequest) -> AcquireResult {
         observer.tell(result, of: request, on: engine.runtime.timers)
         return result
     }
@@ -126,7 +130,6 @@ final class LockClient: Sendable {
         (configuration.waitsOutPauses || request.waitsOutPauses) && request.longestWait > .zero
     }
 
-    @inline(never)  // Keeps the async frames of a waiting task small.
     private nonisolated(nonsending) func waitInSteps(for request: LockRequest) async -> AcquireResult {
         guard request.handle == nil else { return await resume(request) }
         let result: AcquireResult =

@@ -58,6 +58,7 @@ struct PromotionTests {
                     try await waitUntil("the client has left") {
                         try servers[0].info("clients")["connected_clients"] == "1"
                     }
+                    #expect(try await locks.attempt("a").attempt == .paused)
                 }
             }
         }

@@ -131,7 +131,7 @@ extension RedisLocks {
         private static func read(_ zone: String, ofJob job: String) throws(LockError) -> (
             name: String, offset: @Sendable (Int64) -> Int64
         ) {
-            let name: String = String(SettingText.unquoted(zone))
+            let name = String(SettingText.unquoted(zone))
             if ["UTC", "ETC/UTC", "GMT"].contains(name.uppercased()) { return ("UTC", { _ in 0 }) }
             do {
                 let file: ZoneFile = try ZoneFile(named: name)

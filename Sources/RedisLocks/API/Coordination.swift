@@ -179,8 +179,8 @@ extension RedisLocks {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> RunOutcome<Result> {
-        try await PeriodicJob(name, period: period, offset: offset, in: client)
-            .run(body, guarantee, ttl: ttl, wait: wait, isolation: isolation)
+        try await PeriodicJob(name, period: period, offset: offset, guarantee: guarantee, ttl: ttl, in: client)
+            .run(body, wait: wait, isolation: isolation)
     }
 
     /// Runs one occurrence of a job under a lock, unless that occurrence or a later one is already recorded.
@@ -219,7 +219,7 @@ extension RedisLocks {
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Lease) async throws -> Result
     ) async throws -> RunOutcome<Result> {
-        try await PeriodicJob(name, instant: occurrence, in: client)
-            .run(body, guarantee, ttl: ttl, wait: wait, isolation: isolation)
+        try await PeriodicJob(name, instant: occurrence, guarantee: guarantee, ttl: ttl, in: client)
+            .run(body, wait: wait, isolation: isolation)
     }
 }

@@ -1,12 +1,11 @@
 import Reactor
 
-/// Reads and writes a job's account for its auditor. The runner calls it, and it also watches in a task of its own, so
+/// Passes a job's records and runs to its auditor. The runner calls it, and it also watches in a task of its own, so
 /// that a long run hides nothing.
 final class JobBookkeeper: Sendable {
+    let reporter: JobReporter
     private let service: RedisLocks.JobService
-    private let reporter: JobReporter
     private let auditor: OutlinedMutex<JobAuditor>
-    private let hasLastWriteFailed: OutlinedMutex<Bool> = OutlinedMutex(false)
     private let ownRun: OutlinedMutex<(lease: Lease, start: Int64)?> = OutlinedMutex(nil)
 
     private var loop: ServiceLoop { service.loop }
@@ -41,11 +40,12 @@ final class JobBookkeeper: Sendable {
     @discardableResult
     func settle(under lease: Lease) async throws(LockError) -> JobRecords {
         let (records, review) = try await review(at: now, under: lease)
-        await write(review.settlement, under: lease)
+        await service.store.write(review.settlement, under: lease)
         return records
     }
 
-    func open(_ occurrence: Int64, under lease: Lease) async throws(LockError) {
+    /// Reports what has gone wrong before, and returns the account of a run that is about to start.
+    func openingAccount(of occurrence: Int64, under lease: Lease) async throws(LockError) -> JobAccount {
         // The run has begun in time, even if its deadline has passed since.
         let start: Int64 = min(now, service.terms.deadline(of: occurrence) - 1)
         let records: JobRecords = try await review(at: start, under: lease).records
@@ -53,36 +53,27 @@ final class JobBookkeeper: Sendable {
             reporter.scheduleChanged(from: account, before: occurrence)
         }
         let isFailing: Bool = auditor.withLock { $0.isFailing }
-        await write(service.terms.account(of: occurrence, isFailing ? .recovering : .running), under: lease)
+        return service.terms.account(of: occurrence, isFailing ? .recovering : .running)
     }
 
     func runStarted(under lease: Lease) { ownRun.withLock { $0 = (lease, now) } }
 
-    /// - Parameter error: `nil` if the body has returned after it was cancelled.
-    func close(_ occurrence: Int64, error: (any Error)?, under lease: Lease) async {
+    /// Reports a failure, and returns the account of a run that has ended; `nil` if its occurrence is still due.
+    func closingAccount(of occurrence: Int64, failure: JobRun.Failure?) -> JobAccount? {
         noteOwnRun(isEnding: true)
-        let failure: JobAuditor.Finding.Kind = error == nil ? .returnedAfterCancellation : .threw
-        let review: JobAuditor.Review = audit(error: error) { $0.runEnded(occurrence, failure: failure, at: now) }
-        if review.settlement == nil, Task.isCancelled { reporter.cancelled(occurrence, hasReturned: error == nil) }
-        await write(review.settlement, under: lease)
+        switch failure {
+        case nil: return audit { $0.runEnded(occurrence, failure: nil, at: now) }.settlement
+        case .threw(let error): return closingAccount(of: occurrence, after: .threw, error: error)
+        case .returnedAfterCancellation: return closingAccount(of: occurrence, after: .returnedAfterCancellation)
+        }
     }
 
-    func close(success end: PeriodicJob.RunEnd, under lease: Lease) async {
-        noteOwnRun(isEnding: true)
-        let occurrence: Int64 = end.attempt.occurrence
-        let review: JobAuditor.Review = audit { $0.runEnded(occurrence, failure: nil, at: now) }
-        let wasOver: Bool = loop.isOver
-        let nextRun: Int64 = service.terms.timetable.instant(after: occurrence)
-        let writer = SuccessWriter(service: service, end: end, lease: lease, nextRun: nextRun)
-        let error: LockError? = await writer.repeatFailedWrite()
-        // A missing permission would be logged after every run, and does not keep the account from showing the success.
-        if let error, error.code != .misconfigured { reporter.cannotRecordSuccess(of: occurrence, error) }
-        // A shutdown that has ended the repetitions must not wait for one more write.
-        if error != nil, !wasOver, loop.isOver { return }
-        // The attempt is proof enough, so this write is worth neither a warning nor the lease.
-        guard var account = review.settlement, lease.remaining > service.keys.times.nodeTimeout else { return }
-        account.token = lease.fencingToken
-        _ = await service.keys.write(account)
+    private func closingAccount(of occurrence: Int64, after kind: JobAuditor.Finding.Kind, error: (any Error)? = nil)
+        -> JobAccount?
+    {
+        let review: JobAuditor.Review = audit(error: error) { $0.runEnded(occurrence, failure: kind, at: now) }
+        if review.settlement == nil, Task.isCancelled { reporter.cancelled(occurrence, hasReturned: error == nil) }
+        return review.settlement
     }
 
     func lockWasHeld(by holder: String?, since start: Int64) {
@@ -108,12 +99,12 @@ final class JobBookkeeper: Sendable {
     private func review(at start: Int64, under lease: Lease?) async throws(LockError) -> (
         records: JobRecords, review: JobAuditor.Review
     ) {
-        let records: JobRecords = try await service.keys.read()
+        let records: JobRecords = try await service.store.read()
         let isLocked: Bool = lease?.isValid == true
         let settlement: JobAccount? = auditor.withLock { $0.assess(records, at: start, isLocked: isLocked).settlement }
         // Only a loss needs the server's clock.
         var lead: Int64 = 0
-        if settlement?.outcome == .failed { lead = try await service.keys.clockLead() }
+        if settlement?.outcome == .failed { lead = try await service.store.clockLead() }
         noteOwnRun(isEnding: false)
         return (records, audit { $0.review(records, at: start, isLocked: isLocked, clockLead: lead) })
     }
@@ -126,17 +117,5 @@ final class JobBookkeeper: Sendable {
         let (review, isFailing) = auditor.withLock { (decide(&$0), $0.isFailing) }
         reporter.report(review, isFailing: isFailing, error: error)
         return review
-    }
-
-    /// Without a valid lease, a write could replace the account of the next holder.
-    private func write(_ account: JobAccount?, under lease: Lease) async {
-        guard var account, lease.isValid else { return }
-        account.token = lease.fencingToken
-        let error: LockError? = await service.keys.write(account)
-        let isNews: Bool = hasLastWriteFailed.withLock { hasFailed in
-            defer { hasFailed = error != nil }
-            return !hasFailed
-        }
-        if let error, isNews { reporter.cannotWrite(error) }
     }
 }

@@ -90,11 +90,6 @@ struct JobReporter: Sendable {
             """, metadata: metadata)
     }
 
-    func cannotWrite(_ error: LockError) {
-        logger.warning(
-            "A job's account cannot be written, so a lost run may go unnoticed", metadata: ["error": "\(error)"])
-    }
-
     private func message(for kind: JobAuditor.Finding.Kind) -> String {
         let check: String = "may have succeeded, so check its work before you repeat it"
         return switch kind {

@@ -5,7 +5,7 @@
 #endif
 
 /// Carries out what a job's state machine decides.
-final class JobRunner {
+final class JobRunner: JobCaller {
     private struct TooEarly: Error, CustomStringConvertible {
         let description: String
     }
@@ -13,10 +13,8 @@ final class JobRunner {
     private let service: RedisLocks.JobService
     private let bookkeeper: JobBookkeeper
     private var machine: JobStateMachine
-    /// Changes only when the body starts. Until then, a record whose response was lost still counts as our own.
-    private var runID: OwnerID = PeriodicJob.makeRunID()
-    /// What the last review has read.
-    private var records: JobRecords?
+    /// The last run that has had the lock.
+    private var lastRun: JobRun?
 
     private var loop: ServiceLoop { service.loop }
     private var now: Int64 { loop.client.clock.wallTime }
@@ -36,93 +34,76 @@ final class JobRunner {
     }
 
     private func attempt(_ occurrence: Int64, waiting wait: Duration) async throws {
-        let job: PeriodicJob = service.periodicJob(for: occurrence)
-        // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
-        var last: Result<JobStateMachine.Step, LockError> = .success(.release)
+        let request: LockRequest = try service.lock.request(wait: .upTo(wait), hasBody: true)
+        guard let lease = try await acquire(request) else { return }
+        guard machine.mayStart(at: now) else {
+            _ = await lease.handle.release(.confirmed)
+            return
+        }
+        let run: JobRun = run(of: occurrence)
+        guard case .tooEarly = try await run.perform(runBody, for: self, under: lease, of: request, isolation: nil)
+        else { return }
+        throw TooEarly(
+            description:
+                "The run of \(Date(milliseconds: occurrence).ISO8601Format()) is more than "
+                + "\(JobTerms.maximumLead.inSeconds) ahead of the server's clock; synchronize the clocks.")
+    }
+
+    /// Returns `nil` if somebody else keeps the lock, or the shutdown begins first.
+    private func acquire(_ request: LockRequest) async throws -> Lease? {
         let start: Int64 = now
-        var timeout: LockError?
-        _ = try await loop.hold(service.lock.request(wait: .upTo(wait), hasBody: true)) {
-            timeout = $0
-        } _: { lease in
-            do throws(LockError) {
-                last = .success(try await prepare(job, under: lease))
-            } catch {
-                last = .failure(error)
-            }
-            guard case .success(.run) = last else { return }
-            let (hasSucceeded, end) = try await job.attempt(
-                runBody, service.terms.guarantee, under: lease, service.keys.times)
-            // The records come first, because they decide whether the run is repeated.
-            if hasSucceeded { await bookkeeper.close(success: end, under: lease) }
-        }
-        if let timeout { bookkeeper.lockWasHeld(by: await holder(after: timeout), since: start) }
-        switch try last.get() {
-        case .skip: reportSkip(of: job, occurrence)
-        case .tooEarly:
-            throw TooEarly(
-                description:
-                    "The run of \(Date(milliseconds: occurrence).ISO8601Format()) is more than "
-                    + "\(JobTerms.maximumLead.inSeconds) ahead of the server's clock; synchronize the clocks.")
-        default: break
-        }
-    }
-
-    /// A waiter does not ask Redis for a lock that its own client holds, so its error has no name then.
-    private nonisolated(nonsending) func holder(after timeout: LockError) async -> String? {
-        let isOwn: Bool = await loop.client.engine.lease(of: service.keys.name) != nil
-        return isOwn ? loop.client.configuration.holderName : timeout.holderName
-    }
-
-    /// Takes the steps that need Redis, and returns the first other one.
-    private nonisolated(nonsending) func prepare(_ job: PeriodicJob, under lease: Lease) async throws(LockError)
-        -> JobStateMachine.Step
-    {
-        var step: JobStateMachine.Step = machine.locked(at: now)
-        while true {
-            switch step {
-            case .ask(let isRecording):
-                let verdict: Result<Occurrence.Verdict, LockError> = await job.verdict(
-                    recordingAs: isRecording ? runID : nil, lease, service.keys.times)
-                step = machine.answered(try verdict.get())
-            case .openAccount:
-                try await bookkeeper.open(machine.occurrence, under: lease)
-                step = machine.openedAccount()
-            case .review:
-                let read: JobRecords = try await bookkeeper.settle(under: lease)
-                records = read
-                step = machine.reviewed(read)
-            case .run, .skip, .tooEarly, .release: return step
-            }
-        }
-    }
-
-    /// Returns whether the run has succeeded, and reports it at once if it has not.
-    private nonisolated(nonsending) func runBody(under lease: Lease) async throws -> Bool {
-        let occurrence: Int64 = machine.occurrence
-        runID = PeriodicJob.makeRunID()
-        bookkeeper.runStarted(under: lease)
-        var thrown: (any Error)?
         do {
-            try await service.body(lease, Date(milliseconds: occurrence))
-        } catch {
-            thrown = error
+            return try await Standby(client: loop.client, request: request).acquire()
+        } catch let timeout as LockError where timeout.code == .waitTimedOut {
+            // A waiter does not ask Redis for a lock that its own client holds, so its error has no name then.
+            let isOwn: Bool = await loop.client.engine.lease(of: service.store.name) != nil
+            bookkeeper.lockWasHeld(by: isOwn ? loop.client.configuration.holderName : timeout.holderName, since: start)
+            return nil
         }
-        // A body that was cancelled may have returned early.
-        let hasSucceeded: Bool = thrown == nil && !Task.isCancelled
-        machine.runEnded(hasSucceeded: hasSucceeded)
-        guard !hasSucceeded else { return true }
-        await bookkeeper.close(occurrence, error: thrown, under: lease)
-        if let thrown { throw thrown }
-        return false
     }
 
-    private func reportSkip(of job: PeriodicJob, _ occurrence: Int64) {
-        var skip: SkippedRun = SkippedRun(
+    private func run(of occurrence: Int64) -> JobRun {
+        if let lastRun, lastRun.isRecordPending, lastRun.occurrence.instant == occurrence { return lastRun }
+        let run: JobRun = service.makeRun(of: occurrence)
+        run.nextRun = service.terms.timetable.instant(after: occurrence)
+        lastRun = run
+        return run
+    }
+
+    private nonisolated(nonsending) func runBody(under lease: Lease) async throws {
+        bookkeeper.runStarted(under: lease)
+        try await service.body(lease, Date(milliseconds: machine.occurrence))
+    }
+
+    // MARK: Under the lock
+
+    nonisolated(nonsending) func admission(under lease: Lease) async throws(LockError) -> JobRun.Admission? {
+        let account: JobAccount = try await bookkeeper.openingAccount(of: machine.occurrence, under: lease)
+        return JobRun.Admission(guarantee: service.terms.guarantee, account: account)
+    }
+
+    nonisolated(nonsending) func reviewRecordedRun(under lease: Lease) async throws(LockError) {
+        let occurrence: Int64 = machine.occurrence
+        let records: JobRecords = try await bookkeeper.settle(under: lease)
+        guard machine.reviewed(records) == .skip else { return }
+        var skip = SkippedRun(
             name: loop.name, occurrence: occurrence, period: service.terms.timetable.period, wait: nil,
-            lastRun: records?.lastRun, lastAttempt: records?.lastAttempt)
-        if let account = records?.account, account.occurrence == occurrence {
+            lastRun: records.lastRun, lastAttempt: records.lastAttempt)
+        if let account = records.account, account.occurrence == occurrence {
             skip.wasRunByOtherSchedule = service.terms.hasOtherSchedule(than: account)
         }
-        job.report(skip)
+        skip.report(to: loop.client)
+    }
+
+    func runEnded(failure: JobRun.Failure?) -> JobAccount? {
+        let occurrence: Int64 = machine.occurrence
+        machine.runEnded(hasSucceeded: failure == nil)
+        return bookkeeper.closingAccount(of: occurrence, failure: failure)
+    }
+
+    func endWasNotRecorded(_ error: LockError) {
+        // A missing permission would be logged after every run, and does not keep the account from showing the success.
+        guard let lastRun, error.code != .misconfigured else { return }
+        bookkeeper.reporter.cannotRecordSuccess(of: lastRun.occurrence.instant, error)
     }
 }

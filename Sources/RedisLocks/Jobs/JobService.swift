@@ -45,11 +45,11 @@ extension RedisLocks {
         let times: LockTimes = try lock.request(wait: nil, hasBody: true).terms.times
         let timetable: Timetable = try schedule.timetable(ofJob: name)
         try PeriodicJob.check(startingDeadline, called: "starting deadline", of: name)
-        let keys: JobKeys = JobKeys(
+        let store = JobRecordStore(
             client: client, name: try LockName(name, under: client.prefix), times: times,
             retention: timetable.retention)
         return JobService(
-            loop: ServiceLoop(client: client, name: name), lock: lock, keys: keys,
+            loop: ServiceLoop(client: client, name: name), lock: lock, store: store,
             terms: JobTerms(timetable: timetable, startingDeadline: startingDeadline, guarantee: guarantee), body: body)
     }
 
@@ -58,7 +58,7 @@ extension RedisLocks {
     public struct JobService: Service, CustomStringConvertible {
         let loop: ServiceLoop
         let lock: NamedLock
-        let keys: JobKeys
+        let store: JobRecordStore
         let terms: JobTerms
         let body: @Sendable (Lease, Date) async throws -> Void
 
@@ -122,13 +122,12 @@ extension RedisLocks {
             try await RunRepeater(self, occurrence: occurrence, purpose: .dismissal).run()
         }
 
-        func periodicJob(for instant: Int64) -> PeriodicJob {
+        func makeRun(of instant: Int64) -> JobRun {
             let period: Duration? = terms.timetable.period
             let occurrence = Occurrence(
-                name: keys.name, instant: instant, period: period?.milliseconds ?? 86_400_000,
-                maximumLead: JobTerms.maximumLead.milliseconds, retention: keys.retention)
-            return PeriodicJob(
-                occurrence, period: period, logger: loop.logger, clock: loop.client.clock, in: loop.client)
+                name: store.name, instant: instant, period: period?.milliseconds ?? 86_400_000,
+                maximumLead: JobTerms.maximumLead.milliseconds, retention: store.retention)
+            return JobRun(occurrence, period: period, store: store, clock: loop.client.clock)
         }
     }
 }

@@ -5,18 +5,11 @@ struct JobStateMachine {
         case lock(wait: Duration)
     }
 
-    /// What to do under the job's lock.
-    enum Step: Equatable {
-        /// Asks whether the occurrence is due.
-        case ask(recording: Bool)
-        /// Reports what has gone wrong before, and enters the run into the account.
-        case openAccount
-        /// Reads what has become of an occurrence that is not due.
-        case review
-        case run
+    /// What to do about an occurrence that is recorded.
+    enum Review: Equatable {
         case skip
-        case tooEarly
-        case release
+        /// Ask again after a pause.
+        case waitForStart
     }
 
     private let terms: JobTerms
@@ -24,8 +17,6 @@ struct JobStateMachine {
     private(set) var occurrence: Int64 = 0
     private var planned: Int64 = 0
     private var deadline: Int64 = 0
-    /// The occurrence for which this process has sent a record, whose response may have been lost.
-    private var recorded: Int64?
     private var isWaitingForStart: Bool = false
 
     init(_ terms: JobTerms) { self.terms = terms }
@@ -43,31 +34,14 @@ struct JobStateMachine {
         .milliseconds(now < occurrence ? 0 : max((deadline - now) / 2, 100))
     }
 
-    func locked(at now: Int64) -> Step {
-        // Read first. If two processes each had their record on some of the nodes, both would count the run as done.
-        (occurrence..<deadline).contains(now) ? .ask(recording: recorded == occurrence) : .release
-    }
+    /// The lock may come after the deadline, or after the clock was set back.
+    func mayStart(at now: Int64) -> Bool { (occurrence..<deadline).contains(now) }
 
-    func answered(_ verdict: Occurrence.Verdict) -> Step {
-        switch verdict {
-        case .due: recorded == occurrence ? .run : .openAccount
-        case .done: .review
-        case .tooEarly: .tooEarly
-        }
-    }
-
-    /// The account precedes the record, so a record that is ahead of it was written by somebody who keeps no account.
-    mutating func openedAccount() -> Step {
-        guard terms.guarantee == .atMostOnce else { return .run }
-        recorded = occurrence
-        return .ask(recording: true)
-    }
-
-    mutating func reviewed(_ records: JobRecords) -> Step {
+    mutating func reviewed(_ records: JobRecords) -> Review {
         // The process that has the record may not know it, and may stop before it starts the run.
         guard records.lastAttempt?.occurrence ?? 0 >= occurrence else {
             isWaitingForStart = true
-            return .release
+            return .waitForStart
         }
         moveOn()
         return .skip

@@ -5,7 +5,7 @@
 #endif
 
 /// Repeats or dismisses one occurrence of a job for an operator, as a ``RepetitionPlan`` decides.
-final class RunRepeater {
+final class RunRepeater: JobCaller {
     enum Purpose: Equatable {
         case repetition(isForced: Bool)
         case dismissal
@@ -17,6 +17,10 @@ final class RunRepeater {
     private let occurrence: Int64
     private let purpose: Purpose
     private var hasBodyReturned: Bool = false
+    /// The account to write after a success.
+    private var closingAccount: JobAccount?
+    /// Why a dismissal is not stored.
+    private var writeError: LockError?
 
     private var client: LockClient { service.loop.client }
     private var name: String { service.loop.name }
@@ -30,15 +34,24 @@ final class RunRepeater {
     func run() async throws -> RunOutcome<Void> {
         // A wrong argument need not wait for a long run. If the servers fail, the wait for the lock reports that.
         if let plan = try? await readPlan() { try check(plan) }
-        // An error of the records is thrown after the scope. Inside, it would count as an error of the body.
-        var outcome: Result<RunOutcome<Void>, LockError> = .success(.alreadyDone)
         let (lease, request) = try await acquire()
+        let run: JobRun = service.makeRun(of: occurrence)
+        run.isRepetition = true
+        run.nextRun = service.terms.timetable.instant(after: client.clock.wallTime)
+        let outcome: JobRun.Outcome<Void>
         do {
-            try await service.loop.run(under: lease, of: request) { outcome = try await perform(under: $0) }
+            outcome = try await run.perform(runBody, for: self, under: lease, of: request, isolation: nil)
         } catch let error as LockError where hasBodyReturned {
             throw LockError(error.code, "\(error.message) \(uncertainty)", names: error.names, nodes: error.nodes)
         }
-        return try outcome.get()
+        if let writeError { throw writeError }
+        switch outcome {
+        case .ran(_, failure: nil): return .ran(())
+        case .ran: throw cancellation
+        case .skipped: return .alreadyDone
+        // The plan has the time of the fastest node, but a majority must agree.
+        case .tooEarly: throw futureRefusal
+        }
     }
 
     /// Waits for as long as somebody else has the lock, but not through a long outage.
@@ -54,44 +67,11 @@ final class RunRepeater {
     }
 
     private nonisolated(nonsending) func readPlan() async throws(LockError) -> RepetitionPlan {
-        let records: JobRecords = try await service.keys.read()
-        let lead: Int64 = try await service.keys.clockLead()
+        let records: JobRecords = try await service.store.read()
+        let lead: Int64 = try await service.store.clockLead()
         // The lead is rounded up.
         let serverTime: Int64 = client.clock.wallTime - lead + 1
         return RepetitionPlan(occurrence: occurrence, records: records, terms: service.terms, serverTime: serverTime)
-    }
-
-    /// Throws only the errors of the body, and returns all others.
-    private nonisolated(nonsending) func perform(under lease: Lease) async throws -> Result<RunOutcome<Void>, LockError>
-    {
-        let job: PeriodicJob = service.periodicJob(for: occurrence)
-        let plan: RepetitionPlan
-        let guarantee: RunGuarantee?
-        do throws(LockError) {
-            plan = try await readPlan()
-            try check(plan)
-            guarantee = recording(of: plan)
-            if let guarantee { try await open(plan, job, guarantee, under: lease) }
-        } catch {
-            return .failure(error)
-        }
-        if let guarantee {
-            let end: PeriodicJob.RunEnd = try await job.attempt(runBody, guarantee, under: lease, service.keys.times)
-                .end
-            guard end.attempt.result == .succeeded else { return .failure(cancellation) }
-            return await close(plan, end, under: lease)
-        }
-        guard case .superseded = plan.decision, purpose != .dismissal else { return .success(.alreadyDone) }
-        try lease.checkValid()
-        try await runBody(under: lease)
-        return Task.isCancelled ? .failure(cancellation) : .success(.ran(()))
-    }
-
-    /// `nil` if no record may change.
-    private func recording(of plan: RepetitionPlan) -> RunGuarantee? {
-        guard case .run(let guarantee) = plan.decision else { return nil }
-        // A dismissal writes the last run first, so that it never shows a success while a service may still start the run.
-        return purpose == .dismissal ? .atMostOnce : guarantee
     }
 
     private nonisolated(nonsending) func runBody(under lease: Lease) async throws {
@@ -100,44 +80,38 @@ final class RunRepeater {
         hasBodyReturned = true
     }
 
-    // MARK: The records
+    // MARK: Under the lock
 
-    private nonisolated(nonsending) func open(
-        _ plan: RepetitionPlan, _ job: PeriodicJob, _ guarantee: RunGuarantee, under lease: Lease
-    ) async throws(LockError) {
-        // The plan has the time of the fastest node, so a majority must agree.
-        let verdict: Occurrence.Verdict = try await job.verdict(recordingAs: nil, lease, service.keys.times).get()
-        guard verdict != .tooEarly else { throw futureRefusal }
-        try lease.checkValid()
-        JobReporter(service.loop, service.terms).report(plan.unreportedLosses)
-        await write(plan.openingAccount, under: lease)
-        guard guarantee == .atMostOnce else { return }
-        if plan.hasPendingStart { try await service.keys.forgetRun(of: occurrence) }
-        // The verdict is `done` for a run that has failed, whose record stays as it is.
-        _ = try await job.verdict(recordingAs: PeriodicJob.makeRunID(), lease, service.keys.times).get()
-    }
-
-    private nonisolated(nonsending) func close(_ plan: RepetitionPlan, _ end: PeriodicJob.RunEnd, under lease: Lease)
-        async -> Result<RunOutcome<Void>, LockError>
-    {
-        let nextRun: Int64 = service.terms.timetable.instant(after: client.clock.wallTime)
-        let writer = SuccessWriter(service: service, end: end, lease: lease, nextRun: nextRun)
-        if let error = await writer.repeatFailedWrite() {
-            guard purpose != .dismissal else { return .failure(error) }
-            // The work is done, and an error would invite the caller to repeat it.
-            service.loop.logger.warning(
-                "A repeated run has succeeded, but its end was not recorded, so end its alert with `dismissRun`",
-                metadata: ["service": "\(name)", "occurrence": "\(occurrence)", "error": "\(error)"])
+    nonisolated(nonsending) func admission(under lease: Lease) async throws(LockError) -> JobRun.Admission? {
+        let plan: RepetitionPlan = try await readPlan()
+        try check(plan)
+        switch plan.decision {
+        case .run(let guarantee):
+            try lease.checkValid()
+            JobReporter(service.loop, service.terms).report(plan.unreportedLosses)
+            closingAccount = plan.closingAccount
+            // A dismissal writes the last run first, so that it never shows a success while a service may still start the run.
+            return JobRun.Admission(
+                guarantee: purpose == .dismissal ? .atMostOnce : guarantee, account: plan.openingAccount,
+                replacesRecord: plan.hasPendingStart)
+        case .superseded where purpose != .dismissal: return JobRun.Admission(guarantee: nil)
+        default: return nil
         }
-        if lease.remaining > service.keys.times.nodeTimeout { await write(plan.closingAccount, under: lease) }
-        return .success(.ran(()))
     }
 
-    /// A failure stops nothing, because the attempt shows the same.
-    private nonisolated(nonsending) func write(_ account: JobAccount?, under lease: Lease) async {
-        guard var account else { return }
-        account.token = lease.fencingToken
-        _ = await service.keys.write(account)
+    /// The plan decides about a recorded run.
+    nonisolated(nonsending) func reviewRecordedRun(under lease: Lease) async throws(LockError) {}
+
+    func runEnded(failure: JobRun.Failure?) -> JobAccount? { failure == nil ? closingAccount : nil }
+
+    func endWasNotRecorded(_ error: LockError) {
+        guard purpose != .dismissal else {
+            writeError = error
+            return
+        }
+        service.loop.logger.warning(
+            "A repeated run has succeeded, but its end was not recorded, so end its alert with `dismissRun`",
+            metadata: ["service": "\(name)", "occurrence": "\(occurrence)", "error": "\(error)"])
     }
 
     // MARK: Errors

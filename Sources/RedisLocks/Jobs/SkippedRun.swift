@@ -1,3 +1,5 @@
+import Logging
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
@@ -36,8 +38,15 @@ struct SkippedRun {
 
     private var isDone: Bool { lastRun?.occurrence == occurrence && lastRun?.isForgotten == false }
 
-    /// What to tell the operator; `nil` if the skip is an ordinary duplicate.
-    var warning: String? {
+    /// Tells the operator, unless the skip is an ordinary duplicate.
+    func report(to client: LockClient) {
+        guard let warning else { return }
+        client.observer.serviceLogger.warning(
+            "A periodic job was skipped", metadata: ["names": [.string(name)], "reason": "\(warning)"])
+        client.configuration.onUnexplainedSkip?(warning)
+    }
+
+    private var warning: String? {
         guard let (reason, advice) = explanation else { return nil }
         let start = lastAttempt.map { attempt in
             let holder = attempt.holderName.map { " by \(HolderName.quoted($0))" } ?? ""

@@ -6,29 +6,40 @@ struct SuccessWriter {
     /// This is short, because a shutdown has to wait for a request that is under way.
     private static let timeout: Duration = .milliseconds(500)
 
-    let service: RedisLocks.JobService
-    let end: PeriodicJob.RunEnd
-    let lease: Lease
-    /// The occurrence for which the lock must be free again.
-    let nextRun: Int64
+    private let attempt: RunAttempt
+    private let store: JobRecordStore
+    private let lease: Lease
+    private let nextRun: Int64?
+    private let clock: RuntimeClock
+    private let end: ContinuousClock.Instant
+
+    /// Create it when the body has returned. `nextRun` is the occurrence for which the lock must be free again.
+    init(
+        _ attempt: RunAttempt, to store: JobRecordStore, under lease: Lease, before nextRun: Int64?, clock: RuntimeClock
+    ) {
+        self.attempt = attempt
+        self.store = store
+        self.lease = lease
+        self.nextRun = nextRun
+        self.clock = clock
+        end = clock.now + store.times.ttl
+    }
 
     /// Returns the last error, or `nil` if the end is recorded.
-    func repeatFailedWrite() async -> LockError? {
-        var error: LockError? = end.writeError
+    func repeatWrite(after firstError: LockError?) async -> LockError? {
+        var error: LockError? = firstError
         while error?.isTransient == true, hasTime(after: Self.interval) {
-            await service.loop.pause(for: Self.interval)
-            guard hasTime(after: .zero), !service.loop.isOver else { break }
-            error = await service.keys.write(end.attempt, within: Self.timeout)
+            try? await cancellingAtGracefulShutdown { [clock] in try await clock.sleep(for: Self.interval) }
+            guard hasTime(after: .zero), !store.client.isCallerStopping else { break }
+            error = await store.write(attempt, under: lease, within: Self.timeout)
         }
         return error
     }
 
     /// The lease must outlast the write, so that it neither replaces the next holder's record nor is lost.
     private func hasTime(after pause: Duration) -> Bool {
-        let clock: RuntimeClock = service.loop.client.clock
-        let left: Duration = min(
-            lease.remaining - Self.interval, end.time + service.keys.times.ttl - clock.now,
-            .milliseconds(nextRun - clock.wallTime))
+        var left: Duration = min(lease.remaining - Self.interval, end - clock.now)
+        if let nextRun { left = min(left, .milliseconds(nextRun - store.client.clock.wallTime)) }
         return lease.isValid && left > pause + Self.timeout
     }
 }

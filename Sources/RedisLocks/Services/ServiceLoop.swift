@@ -13,7 +13,7 @@ struct ServiceLoop: Sendable {
     let name: String
 
     var logger: Logger { client.observer.serviceLogger }
-    var isOver: Bool { Task.isCancelled || Task.isShuttingDownGracefully || client.hasShutDown }
+    var isOver: Bool { client.isCallerStopping }
 
     /// - Parameters:
     ///   - step: one term, one attempt to run a job, or one wait.
@@ -53,37 +53,40 @@ struct ServiceLoop: Sendable {
     }
 
     /// Runs `body` under the lock, and returns `false` if somebody else keeps it or the shutdown begins first.
-    func hold(
-        _ request: LockRequest, onTimeout: (LockError) -> Void = { _ in }, _ body: LockBody.Closure<Void>
-    ) async throws -> Bool {
+    func hold(_ request: LockRequest, _ body: LockBody.Closure<Void>) async throws -> Bool {
         let lease: Lease?
         do {
             lease = try await Standby(client: client, request: request).acquire()
         } catch let error as LockError where error.code == .waitTimedOut {
-            onTimeout(error)
             return false
         }
         guard let lease else { return false }
-        try await run(under: lease, of: request, body)
-        return true
-    }
-
-    /// Runs `body` under a lease that was granted for `request`, and releases it.
-    func run(under lease: Lease, of request: LockRequest, _ body: LockBody.Closure<Void>) async throws {
         try await LeaseScope(client: client, request: request, mode: .confirmed, granted: lease).run(isolation: nil) {
-            do {
-                try await body($0)
-            } catch let stale as StaleFence where stale.token == lease.fencingToken {
-                // If the servers' tokens are behind the fence, the next holder would be refused, too.
-                if let seen = stale.seen { await lease.raiseTokens(above: seen) }
-                throw stale
-            }
+            try await $0.raisingTokensAtRefusal(body)
         }
+        return true
     }
 
     private func report(_ error: any Error) {
         var metadata: Logger.Metadata = ["service": "\(name)", "error": "\(error)"]
         metadata["body_error"] = (error as? LockError)?.bodyError.map { "\($0)" }
         logger.warning("A service has had an error, and goes on", metadata: metadata)
+    }
+}
+
+extension LockClient {
+    /// Whether the current task should end, because it, its service or this client is being stopped.
+    var isCallerStopping: Bool { Task.isCancelled || Task.isShuttingDownGracefully || hasShutDown }
+}
+
+extension Lease {
+    /// If the servers' tokens are behind the fence that has refused `body`, the next holder would be refused, too.
+    nonisolated(nonsending) func raisingTokensAtRefusal<Value>(_ body: LockBody.Closure<Value>) async throws -> Value {
+        do {
+            return try await body(self)
+        } catch let stale as StaleFence where stale.token == fencingToken {
+            if let seen = stale.seen { await raiseTokens(above: seen) }
+            throw stale
+        }
     }
 }

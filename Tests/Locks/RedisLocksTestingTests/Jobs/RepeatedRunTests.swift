@@ -182,10 +182,10 @@ struct RepeatedRunTests {
     func pendingStart() async throws {
         try await ServiceBed.with { bed, test in
             let job = try job(test)
-            let runID = PeriodicJob.makeRunID()
+            let run = job.makeRun(of: minute(0))
             func record() async throws -> Occurrence.Verdict {
                 try await bed.locks.withLock("job") {
-                    try await job.periodicJob(for: minute(0)).verdict(recordingAs: runID, $0, job.keys.times).get()
+                    try await run.verdict(recording: true, under: $0)
                 }
             }
             #expect(try await record() == .due)

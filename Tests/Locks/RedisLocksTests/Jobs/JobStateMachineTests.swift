@@ -25,35 +25,16 @@ struct JobStateMachineTests {
 
     @Test(
         "A lock that comes outside the occurrence's time is released",
-        arguments: [(599, .release), (600, .ask(recording: false)), (719, .ask(recording: false)), (720, .release)]
-            as [(Int64, JobStateMachine.Step)])
-    func locked(now: Int64, step: JobStateMachine.Step) {
-        #expect(due().locked(at: now * 1000) == step)
-    }
-
-    @Test(
-        "The servers' verdict decides the next step",
-        arguments: [(.due, .openAccount), (.done, .review), (.tooEarly, .tooEarly)]
-            as [(Occurrence.Verdict, JobStateMachine.Step)])
-    func answered(verdict: Occurrence.Verdict, step: JobStateMachine.Step) {
-        #expect(due().answered(verdict) == step)
-    }
-
-    @Test("Only `.atMostOnce` records before the run, and it repeats a record whose response was lost")
-    func recording() {
-        var untilDone = due(.untilDone)
-        #expect(untilDone.openedAccount() == .run)
-        var machine = due()
-        #expect(machine.openedAccount() == .ask(recording: true))
-        #expect(machine.locked(at: 610_000) == .ask(recording: true))
-        #expect(machine.answered(.due) == .run)
+        arguments: [(599, false), (600, true), (719, true), (720, false)] as [(Int64, Bool)])
+    func locked(now: Int64, mayStart: Bool) {
+        #expect(due().mayStart(at: now * 1000) == mayStart)
     }
 
     @Test(
         "An occurrence that is done is skipped only if its run has started",
-        arguments: [(0, .release, 600), (600, .skip, 1200), (1200, .skip, 1200)]
-            as [(Int64, JobStateMachine.Step, Int64)])
-    func reviewed(started: Int64, step: JobStateMachine.Step, next: Int64) {
+        arguments: [(0, .waitForStart, 600), (600, .skip, 1200), (1200, .skip, 1200)]
+            as [(Int64, JobStateMachine.Review, Int64)])
+    func reviewed(started: Int64, step: JobStateMachine.Review, next: Int64) {
         var machine = due()
         #expect(machine.reviewed(JobFixtures.records(attempt: (started, .unfinished))) == step)
         #expect(machine.occurrence == next * 1000)

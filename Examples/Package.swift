@@ -92,7 +92,6 @@ let package = Package(
         .executableTarget(
             name: "Starter",
             dependencies: [
-                .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),

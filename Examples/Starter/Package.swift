@@ -5,9 +5,8 @@ let package = Package(
     name: "Starter",
     platforms: [.macOS(.v15)],
     dependencies: [
-        // In your copy, put the path of your checkout here, or use `.package(url:from:traits:)`.
-        .package(name: "swift-redis-locks", path: "../..", traits: ["ConfigurationSupport"]),
-        .package(url: "https://github.com/apple/swift-configuration", from: "1.0.2", traits: []),
+        // In your copy, put the path of your checkout here, or use `.package(url:from:)`.
+        .package(name: "swift-redis-locks", path: "../.."),
         .package(url: "https://github.com/apple/swift-log", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-nio", from: "2.80.0"),
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
@@ -18,7 +17,6 @@ let package = Package(
         .executableTarget(
             name: "Starter",
             dependencies: [
-                .product(name: "Configuration", package: "swift-configuration"),
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),

@@ -24,6 +24,7 @@ package final class RuntimeClock: Sendable {
         readWallTime = wallTime
     }
 
+    package var isVirtual: Bool { executor != nil }
     package var now: ContinuousClock.Instant { source?.timers.now.onContinuousClock ?? .now }
     /// Milliseconds since 1970.
     package var wallTime: Int64 { readWallTime() }

@@ -265,8 +265,7 @@ public final class LockTestBed: Sendable {
     /// holds.
     ///
     /// If `work` waits for something outside the test bed, such as a database, the clock keeps advancing at up to 1,000
-    /// times the speed of real time. A lease may then reach the default `maximumHold` after only 3.6 real seconds. To
-    /// avoid that, put only the wait for the lock into `work`, or set `maximumHold` to `nil`.
+    /// times the speed of real time. To avoid that, put only the wait for the lock into `work`.
     ///
     /// - Parameter work: the operation that needs time to pass.
     /// - Returns: the value that `work` returns.
@@ -373,9 +372,9 @@ public final class LockTestBed: Sendable {
 
     /// Shuts down all clients of the test bed, and advances the clock as far as that requires.
     ///
-    /// Any running `withLock` bodies are cancelled, and have the configuration's `shutdownGrace` to clean up. That time
+    /// All leases are lost, and their holders have the configuration's `shutdownGrace` to release them. That time
     /// is measured on the test bed's clock, which here runs at up to ten times the speed of real time. By default, the
-    /// bodies therefore get at least half a real second.
+    /// holders therefore get at least half a real second.
     public func shutdown() async {
         let others = otherClients.withLock { clients in
             defer { clients = [] }

@@ -46,6 +46,7 @@ public struct Database: Sendable {
     public func markDone(_ id: String) async throws {}
     public func oauthToken() async throws -> OAuthToken { fatalError() }
     public func save(_ token: OAuthToken) async throws {}
+    public func claimExport(fence: Int64) async throws {}
     public func nextExportStep() async throws -> Int? { fatalError() }
     public func nextMessage(of customer: String) async throws -> String? { fatalError() }
     public func remove(_ message: String) async throws {}

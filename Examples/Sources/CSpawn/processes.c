@@ -43,8 +43,7 @@ void cspawn_adopt_orphans(void) {
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-/// Whether there is a process with that number.
-static int read_process(pid_t pid, struct cspawn_process *process) {
+int cspawn_read_process(pid_t pid, struct cspawn_process *process) {
     char path[32], text[1024];
     (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
     int file = open(path, O_RDONLY | O_CLOEXEC);
@@ -57,14 +56,14 @@ static int read_process(pid_t pid, struct cspawn_process *process) {
     const char *rest = strrchr(text, ')');
     unsigned long long started;
     int parent;
-    const char *fields = ") %*c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d %llu";
-    if (rest == NULL || sscanf(rest, fields, &parent, &started) != 2) return 0;
-    *process = (struct cspawn_process){ .pid = pid, .parent = parent, .started = started };
+    char state;
+    const char *fields = ") %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d %llu";
+    if (rest == NULL || sscanf(rest, fields, &state, &parent, &started) != 3) return 0;
+    *process = (struct cspawn_process){ .pid = pid, .parent = parent, .started = started, .has_ended = state == 'Z' };
     return 1;
 }
 
-/// In a new namespace of processes, /proc may still show the numbers of another.
-static int proc_is_ours(void) {
+int cspawn_has_proc(void) {
     char name[16];
     ssize_t count = readlink("/proc/self", name, sizeof name - 1);
     if (count <= 0) return 0;
@@ -74,7 +73,7 @@ static int proc_is_ours(void) {
 
 size_t cspawn_processes(struct cspawn_process **all) {
     *all = NULL;
-    DIR *folder = proc_is_ours() ? opendir("/proc") : NULL;
+    DIR *folder = cspawn_has_proc() ? opendir("/proc") : NULL;
     if (folder == NULL) return 0;
     size_t count = 0, capacity = 0;
     for (struct dirent *entry = readdir(folder); entry != NULL; entry = readdir(folder)) {
@@ -86,7 +85,7 @@ size_t cspawn_processes(struct cspawn_process **all) {
             if (larger == NULL) break;
             *all = larger;
         }
-        count += (size_t)read_process(pid, *all + count);
+        count += (size_t)cspawn_read_process(pid, *all + count);
     }
     (void)closedir(folder);
     return count;
@@ -98,7 +97,7 @@ int cspawn_kill(pid_t pid, uint64_t started, int signal) {
     int descriptor = (int)syscall(SYS_pidfd_open, pid, 0);
     struct cspawn_process now;
     int error = ESRCH;
-    if (read_process(pid, &now) && now.started == started) {
+    if (cspawn_read_process(pid, &now) && now.started == started) {
         long result = descriptor < 0 ? kill(pid, signal) : syscall(SYS_pidfd_send_signal, descriptor, signal, NULL, 0);
         error = result == 0 ? 0 : errno;
     }

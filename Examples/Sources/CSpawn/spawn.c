@@ -104,7 +104,9 @@ static char **merged_environment(char *const variables[]) {
 }
 
 /// Forks and waits until exec has succeeded or failed.
-static int start(char *const argv[], char *const envp[], int64_t latest, pid_t *pid) {
+static int start(
+    char *const argv[], char *const envp[], int64_t latest, const struct cspawn_watchdog *watchdog, pid_t *pid
+) {
     int ends[2];
     int error = close_on_exec_pipe(ends);
     if (error != 0) return error;
@@ -114,6 +116,7 @@ static int start(char *const argv[], char *const envp[], int64_t latest, pid_t *
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t parent = getpid();
     pid_t child = fork();
+    if (child == 0 && watchdog != NULL) cspawn_join_watchdog(watchdog);
     if (child == 0) become_command(argv, envp, latest, parent, ends[1]);
     error = errno;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -136,10 +139,12 @@ static int start(char *const argv[], char *const envp[], int64_t latest, pid_t *
     return failure;
 }
 
-int cspawn_start(char *const argv[], char *const variables[], int64_t latest, pid_t *pid) {
+int cspawn_start(
+    char *const argv[], char *const variables[], int64_t latest, const struct cspawn_watchdog *watchdog, pid_t *pid
+) {
     char **envp = merged_environment(variables);
     if (envp == NULL) return ENOMEM;
-    int error = start(argv, envp, latest, pid);
+    int error = start(argv, envp, latest, watchdog, pid);
     free(envp);
     return error;
 }

@@ -8,7 +8,7 @@ import RedisLocks
 /// The log's reader may stall: a pager, a terminal after Ctrl-S, or a collector that hangs. A direct write would then
 /// block the task that must terminate the command after its lock is lost, or that must answer a request.
 package struct BackgroundLog: LogHandler {
-    private static let queue = DispatchQueue(label: "redislock.log")
+    static let queue = DispatchQueue(label: "redislock.log")
     /// Limits the number of entries that wait to be written. Further entries are dropped.
     private static let room = DispatchSemaphore(value: 10_000)
 
@@ -48,22 +48,24 @@ package struct BackgroundLog: LogHandler {
 
     /// Writes one line as ``Console/complain(_:)`` does, after the log entries that are already queued.
     package static func complain(_ sentence: String) {
-        queue.async { Console.complain(sentence) }
+        queue.async {
+            BriefLog.flush(before: sentence)
+            Console.complain(sentence)
+        }
     }
 
     @Sendable static func complain(ofPause error: LockError) {
         complain("waiting for the servers' pause to end. \(Failure.namingFlags(in: error.message))")
     }
 
-    @Sendable static func complain(ofLogin reason: String) {
-        complain("cannot log in, and keeps trying: \(Failure.namingFlags(in: reason))")
-    }
-
     /// Returns when the whole log has been written. If that takes more than a second, ends the process immediately with
     /// `status`, because `exit` would also wait for the log's reader.
     package static func finish(orEndWith status: ExitStatus) {
         let isWritten = DispatchSemaphore(value: 0)
-        queue.async { isWritten.signal() }
+        queue.async {
+            BriefLog.flush()
+            isWritten.signal()
+        }
         if isWritten.wait(timeout: .now() + .seconds(1)) == .timedOut {
             status.raiseSignal()
             _exit(status.code)

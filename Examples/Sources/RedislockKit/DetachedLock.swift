@@ -36,18 +36,19 @@ package struct DetachedLock: Sendable {
     /// Takes or resumes the lock, and prints its handle. If the task is cancelled before that, a granted lock is released.
     ///
     /// The default wait also waits out pauses.
-    package func acquire(resuming handle: LockHandle?, ttl: Duration?, wait: Duration?, holderName: String?) async
+    package func acquire(resuming handle: LockHandle?, ttl: Duration, wait: Duration?, holderName: String?) async
         -> OneShot.Answer
     {
-        var configuration = shot.nodes.configuration(ttl: ttl ?? shot.nodes.maximumTTL)
+        var configuration = shot.nodes.configuration(ttl: ttl)
         let budget: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: configuration.ttl)
-        configuration.maximumHold = nil
         configuration.holderName = holderName ?? ThisProcess.holderName
         configuration.wait = .upTo(budget)
         configuration.waitsOutPauses = wait == nil
         configuration.onPause = BackgroundLog.complain(ofPause:)
-        if let handle { return await resume(handle, configuration, hasChosenTTL: ttl != nil, until: .now + budget) }
         return await shot.withLocks(configuration) { locks in
+            if let handle {
+                return try await detach(locks.acquire(key, resuming: handle, wait: .upTo(budget)), from: locks)
+            }
             await EnclosingLocks(keyPrefix: shot.nodes.keyPrefix).warnOfDeadlock(on: key, share: .whole, asking: locks)
             return try await detach(locks.acquire(key), from: locks)
         }
@@ -61,35 +62,6 @@ package struct DetachedLock: Sendable {
         return await shot.withLocks(configuration) { locks in
             try await locks.release(key, handle: handle, wait: .upTo(wait))
             return (.success, nil)
-        }
-    }
-
-    private func resume(
-        _ handle: LockHandle, _ configuration: RedisLocks.Configuration, hasChosenTTL: Bool,
-        until end: ContinuousClock.Instant
-    ) async -> OneShot.Answer {
-        func takeOver(on locks: RedisLocks, warning: String? = nil) async throws -> OneShot.Answer {
-            let lease: Lease = try await locks.acquire(key, resuming: handle, wait: .upTo(end - .now))
-            let answer: OneShot.Answer = try await detach(lease, from: locks)
-            return (answer.status, answer.sentence ?? warning)
-        }
-        return await shot.withLocks(configuration) { locks in
-            // The failover guard adds the maximum clock skew to each key's lifetime.
-            let skew: Duration = shot.nodes.hasFailoverGuard ? configuration.maximumClockSkew : .zero
-            let left: Duration = min(try await locks.remainingTime(of: key, handle: handle) - skew, .seconds(86_400))
-            guard left > configuration.ttl else { return try await takeOver(on: locks) }
-            guard !hasChosenTTL else {
-                let change: String = "from \(left.forPeople) to \(configuration.ttl.forPeople)"
-                return try await takeOver(on: locks, warning: "--ttl has shortened the lock on \(key) \(change)")
-            }
-            // The step that took the lock must have had a maximum ttl of at least the remaining time.
-            var longer: RedisLocks.Configuration = configuration
-            longer.maximumTTL = left
-            longer.ttl = left
-            let warning: String =
-                "the lock on \(key) keeps its remaining \(left.forPeople); to prolong it, give this step the same "
-                + "--maximum-ttl as the first"
-            return await shot.withLocks(longer) { try await takeOver(on: $0, warning: warning) }
         }
     }
 

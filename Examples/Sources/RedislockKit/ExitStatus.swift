@@ -22,6 +22,8 @@ package struct ExitStatus: Hashable, Sendable {
     package static let leaseLost = ExitStatus(code: 74)
     /// EX_TEMPFAIL: somebody else held the lock for the whole wait, its queue is full, or the job has run already.
     package static let notObtained = ExitStatus(code: 75)
+    /// The job has had its one run, which has recorded no success. In sysexits(3), this is EX_PROTOCOL.
+    package static let alreadyAttempted: ExitStatus = ExitStatus(code: 76)
     /// EX_CONFIG: the server's configuration is unusable, or the server rejects our credentials.
     package static let configuration = ExitStatus(code: 78)
     package static let notExecutable = ExitStatus(code: 126)

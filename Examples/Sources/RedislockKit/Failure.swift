@@ -9,10 +9,11 @@ package struct Failure: Error, Sendable, Equatable {
 
     package init(_ status: ExitStatus, _ sentence: String) {
         self.status = status
-        // Keep the message on one line, even if a server's reply or a path contains line breaks.
-        let line = String(sentence.map { $0.isNewline ? " " : $0 })
-        self.sentence = Self.namingFlags(in: line)
+        self.sentence = Self.oneLine(sentence)
     }
+
+    /// Keeps a message on one line, even if a server's reply or a path contains line breaks.
+    static func oneLine(_ text: String) -> String { namingFlags(in: String(text.map { $0.isNewline ? " " : $0 })) }
 
     /// Translates the Swift code that a message quotes into flags. That code is public API, so it cannot change with the
     /// wording around it.
@@ -33,6 +34,7 @@ package struct Failure: Error, Sendable, Equatable {
         "maximumTTL": "--maximum-ttl", "maximumTokenLead": "--maximum-token-lead",
         "maximumClockSkew": "--maximum-clock-skew", "credentials": "--password-file", "maximumHold": "--maximum-hold",
         "failoverGuard": "--replicas", "holderName": "--holder", "expiryGrace": "--grace", "keyPrefix": "--key-prefix",
+        "ttl": "--ttl",
     ]
 
     /// Chooses the exit status for a failed lock operation.

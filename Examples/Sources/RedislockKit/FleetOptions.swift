@@ -27,7 +27,7 @@ package struct FleetOptions: ParsableArguments {
         ),
         transform: duration
     )
-    var maximumTTL: Duration?
+    package var maximumTTL: Duration?
 
     @Option(
         help: """

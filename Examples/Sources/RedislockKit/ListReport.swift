@@ -7,7 +7,7 @@ struct ListReport: Encodable, Sendable {
         let mode: String
         let holderNames: [String]
         let remainingMilliseconds: Int64
-        let waiting: Int
+        let waiting: WaiterCount
         let probable: Bool
 
         enum CodingKeys: String, CodingKey {
@@ -34,7 +34,8 @@ struct ListReport: Encodable, Sendable {
         locks = list.locks.map {
             Lock(
                 key: $0.name, mode: $0.mode.rawValue, holderNames: $0.holderNames,
-                remainingMilliseconds: $0.remaining.wholeMilliseconds, waiting: $0.waiting, probable: $0.isProbable)
+                remainingMilliseconds: $0.remaining.wholeMilliseconds, waiting: WaiterCount(count: $0.waiting),
+                probable: $0.isProbable)
         }
         truncated = list.isTruncated
         problems = list.failures.map { Failure.namingFlags(in: $0.description) }

@@ -40,6 +40,11 @@ package struct NodeSet: Sendable {
 
     package var hasFailoverGuard: Bool { countsReplicas || failoverGuard == .unsafePauseOnly }
 
+    /// Whether a guard counts on `maximumTTL`, so that all clients must keep to it.
+    package var hasStrictGuard: Bool {
+        hasFailoverGuard || restartGuard == .on || restartGuard == .automatic && urls.count > 1
+    }
+
     /// Returns a default wait. Under the failover guard keys last longer, so the wait is extended to outlast the key of
     /// a holder that was killed.
     ///

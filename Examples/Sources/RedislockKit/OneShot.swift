@@ -164,8 +164,6 @@ package struct OneShot: Sendable {
     func withLocks(_ configuration: RedisLocks.Configuration, _ body: (RedisLocks) async throws -> Answer) async
         -> Answer
     {
-        var configuration: RedisLocks.Configuration = configuration
-        configuration.onLoginFailure = BackgroundLog.complain(ofLogin:)
         let locks: RedisLocks
         do {
             locks = try RedisLocks(nodes.lockNodes, configuration: configuration, logger: logger)

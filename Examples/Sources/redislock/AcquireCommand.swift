@@ -5,11 +5,11 @@ struct AcquireCommand: Operation {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "acquire",
         abstract: "Takes a lock and leaves it held, so that a later step can release it.",
-        usage: "redislock acquire [options] --key <key> [--resume]",
+        usage: "redislock acquire [options] --key <key> --ttl <duration> [--resume]",
         discussion: """
             This command prints REDISLOCK_HANDLE=... and REDISLOCK_FENCING_TOKEN=..., one on
             each line. Pass the handle to the later step in its environment:
-              lock=$(redislock acquire --key staging) || exit
+              lock=$(redislock acquire --key staging --ttl 2h) || exit
               export $(echo "$lock")
               ./migrate.sh
               redislock release --key staging
@@ -38,7 +38,11 @@ struct AcquireCommand: Operation {
 
     @Option(
         help: ArgumentHelp(
-            "How long the lock stays held, from 100ms to --maximum-ttl, which is also the default.",
+            "How long the lock stays held, from 100ms to 24h. This option is required.",
+            discussion: """
+                Choose more than your work can take. Under the failover guard, Redlock or --restart-guard, the limit \
+                is --maximum-ttl.
+                """,
             valueName: "duration"),
         transform: duration)
     var ttl: Duration?
@@ -47,8 +51,8 @@ struct AcquireCommand: Operation {
 
     @Flag(
         help: """
-            Take the lock over with the handle in REDISLOCK_HANDLE, for another --ttl. Without --ttl, the lock never \
-            gets shorter. This waits only for servers that fail.
+            Take the lock over with the handle in REDISLOCK_HANDLE, for another --ttl. This waits only for servers \
+            that fail.
             """)
     var resume: Bool = false
 
@@ -62,16 +66,24 @@ struct AcquireCommand: Operation {
     @OptionGroup var log: VerboseFlag
 
     func prepare() throws -> Job {
-        let handle = resume ? try DetachedLock.handleFromEnvironment() : nil
-        let set = try nodes.nodeSet(fleet)
-        guard (.milliseconds(100)...set.maximumTTL).contains(ttl ?? set.maximumTTL) else {
+        guard let ttl, (.milliseconds(100) ... .seconds(86_400)).contains(ttl) else {
             throw ValidationError(
-                "--ttl must be between 100ms and --maximum-ttl, which is \(set.maximumTTL.forPeople). On a single server "
-                    + "without --restart-guard or the failover guard, raise --maximum-ttl. Elsewhere all clients must agree on it, and it lengthens every "
-                    + "pause, so use redislock run around the job, or a separate server")
+                "--ttl is required, and must be between 100ms and 24h. Nobody renews the lock, so choose more than your "
+                    + "work can take, as in --ttl 2h")
+        }
+        let handle = resume ? try DetachedLock.handleFromEnvironment() : nil
+        var set = try nodes.nodeSet(fleet)
+        if !set.hasStrictGuard, fleet.maximumTTL == nil { set.maximumTTL = max(set.maximumTTL, ttl) }
+        guard ttl <= set.maximumTTL else {
+            let advice: String =
+                set.hasStrictGuard
+                ? "All clients of these servers must agree on that limit, and it lengthens every pause, so use redislock "
+                    + "run around the job, or a separate server"
+                : "Raise or omit --maximum-ttl"
+            throw ValidationError("--ttl exceeds --maximum-ttl, which is \(set.maximumTTL.forPeople). \(advice)")
         }
         let detached = DetachedLock(lock.key, on: set, logger: log.logger(for: set))
-        return Job.cancelledBySignal { [ttl, wait = wait.limit, holder] in
+        return Job.cancelledBySignal { [wait = wait.limit, holder] in
             await detached.acquire(resuming: handle, ttl: ttl, wait: wait, holderName: holder)
         }
     }

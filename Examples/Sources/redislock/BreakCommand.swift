@@ -10,7 +10,8 @@ struct BreakCommand: Operation {
             Use this command when a holder hangs and you cannot stop it on its machine:
               redislock break --key deploy --yes
 
-            Without --yes, it only shows what it would do, and exits with status 64.
+            Without --yes, it only shows what it would do, and exits with status 64. A key
+            that has no expiry is no lock, and is never removed.
 
             The holder notices the loss at its next renewal, within a third of its ttl.
             Until then, two processes may both believe that they hold the lock, and only
@@ -25,7 +26,8 @@ struct BreakCommand: Operation {
               64  The arguments are invalid, or --yes is missing.
               69  Redis is unreachable, or too few nodes responded.
               70  redislock had an internal error, or could not write its output.
-              78  Redis rejected the credentials, or the Redis user lacks a permission.
+              78  The key is no lock, Redis rejected the credentials, or the Redis user
+                  lacks a permission.
             """
     )
 

@@ -11,8 +11,8 @@ struct ListCommand: Operation {
               redislock list --prefix nightly
 
             The table shows each lock's mode, the time until it expires, the number of
-            waiters in its queue, and its holders. Waiters for a plain exclusive lock are
-            counted only if that lock has a queue. If a holder has no name, its lock is
+            waiters in its queue, and its holders. A plain exclusive lock has no queue, so
+            its number is unknown, and shown as "-". If a holder has no name, its lock is
             marked "probable", because the key could also belong to another program.
 
             The Redis user needs the SCAN permission. The search of each server stops after
@@ -29,7 +29,8 @@ struct ListCommand: Operation {
             With --json, the output is one object:
               { "locks": [ { "key": "nightly", "holder_names": [ "web-3/4711" ],
                              "mode": "exclusive" | "shared" | "semaphore" | "leader",
-                             "remaining_ms": 7412, "waiting": 0, "probable": false } ],
+                             "remaining_ms": 7412, "waiting": 3 | null,
+                             "probable": false } ],
                 "truncated": false, "problems": [ "why a server could not be asked" ] }
             """
     )

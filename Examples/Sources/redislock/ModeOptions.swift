@@ -42,7 +42,7 @@ struct ModeOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             Run the command only if it has not yet run in the current period of this length (1s to 366d). \
-            Otherwise, exit with 75 or --conflict-exit-code.
+            Otherwise, exit with 75 or --conflict-exit-code, or with 76 if that run has not succeeded.
             """,
             discussion: "Periods are counted from 1970 by this machine's clock, so periods of 24h begin at 00:00 UTC.",
             valueName: "duration"),
@@ -52,8 +52,8 @@ struct ModeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Shift the start of each --once-per period later by this much. Choose it so that the job starts in the \
-            middle of a period.
+            Shift the start of each --once-per period later by this much. If summer time moves your job, choose it so \
+            that the job starts in the middle of a period.
             """,
             valueName: "duration"),
         transform: duration)

@@ -61,20 +61,20 @@ struct KeyOption: ParsableArguments {
 struct VerboseFlag: ParsableArguments {
     @Flag(
         name: [.customShort("v"), .customLong("verbose")],
-        help: "Log to stderr what happens to the lock and the command.")
+        help: "Log to stderr all that happens to the lock and the command, and not only warnings and errors.")
     var verbose = false
 
     var logger: Logger {
-        guard verbose else { return Logger(label: "redislock", factory: { _ in SwiftLogNoOpLogHandler() }) }
+        guard verbose else { return Logger(label: "redislock", factory: { _ in BriefLog() }) }
         var logger = Logger(label: "redislock", factory: BackgroundLog.init(label:))
         logger.logLevel = .debug
         return logger
     }
 
-    /// Returns the logger, after logging any warning about the nodes.
+    /// Returns the logger, after logging any advice on the nodes. Without `-v`, a healthy run prints nothing.
     func logger(for nodes: NodeSet) -> Logger {
         let logger = self.logger
-        if let advice = nodes.advice { logger.warning("\(advice)") }
+        if verbose, let advice = nodes.advice { logger.warning("\(advice)") }
         return logger
     }
 }

@@ -49,7 +49,7 @@ struct RunCommand: Operation {
 
             EXIT STATUS
               redislock exits with the command's status, or with one of the following. For
-              these, one line on stderr gives the reason.
+              these, the last line on stderr gives the reason.
               64   The arguments are invalid, for example a URL.
               69   Redis is unreachable, or too few nodes respond or vote.
               70   redislock had an internal error.
@@ -57,13 +57,15 @@ struct RunCommand: Operation {
                    With --resume, the lock may also have been lost before the start.
               75   Someone else held the lock for the whole --wait, the lock's queue is
                    full, or the job has already run. --conflict-exit-code replaces 75.
+              76   The job has had its one run, which has failed or has recorded no end.
               78   Redis rejected the credentials, the Redis user lacks a permission, or
                    the server's settings are unsafe for locks.
               126  The command cannot be executed.
               127  The command was not found.
               If signal n terminates the command, or arrives before the command starts,
               redislock terminates with the same signal, which a shell reports as 128+n.
-              Ctrl-C therefore also stops a script that calls redislock.
+              Ctrl-C therefore also stops a script that calls redislock. With --until-done,
+              the status is 128+n even if the command exits with 0 after that signal.
 
             SIGNALS
               redislock forwards INT, TERM, HUP, QUIT, USR1 and USR2 to the command, and
@@ -93,10 +95,10 @@ struct RunCommand: Operation {
               terminated, so use exec in shell wrappers there.
 
             IF REDISLOCK ITSELF IS KILLED (kill -9, out of memory) OR SUSPENDED
-              The lock expires after at most --ttl plus --grace. On Linux, the command gets
-              TERM at once, unless it runs as another user (sudo). Its child processes get
-              no signal. Unlike under flock, processes that keep running do not keep the
-              lock, and only the fencing token protects your data from them.
+              The lock expires after at most --ttl plus --grace. On Linux, the command and
+              its child processes are terminated before that, as after a lost lock. A
+              second process, named lockwatch, sees to that. On other systems they keep
+              running, and only the fencing token protects your data from them.
 
               If redislock is suspended (Ctrl-Z), it loses the lock after --ttl, and kills
               the command when it resumes. A command that has its own process group, such

@@ -204,7 +204,7 @@ struct RunTests {
             let result = try await Tool.run(
                 "run", "--node", server.url(password: "wr0ng"), "--key", "job", "--", "echo", "never")
             #expect(result.status == 78)
-            #expect(result.errorLines.count == 1)
+            #expect(result.errorLines.last?.contains("WRONGPASS") == true, "\(result)")
             #expect(!result.errors.contains("wr0ng"))
             #expect(result.output == "")
             let right = try await run(server, command: ["echo", "now"])

@@ -23,11 +23,14 @@ struct DetachedLockTests {
     func steps(_ nodes: Int) async throws {
         try await Quorum.with(nodes) { quorum in
             let environment = quorum.environment
-            let first = try variables(await ask("acquire --key job -v", "", environment))
-            #expect(try await ask("acquire --key job -n", "", environment).status == 75)
-            let second = try variables(await ask("acquire --key job --resume -v", first.handle + "\r", environment))
+            let first = try variables(await ask("acquire --ttl 1m --key job -v", "", environment))
+            #expect(try await ask("acquire --ttl 1m --key job -n", "", environment).status == 75)
+            let second = try variables(
+                await ask("acquire --ttl 1m --key job --resume -v", first.handle + "\r", environment))
             #expect(second.token > first.token)
-            for line in ["release --key job", "acquire --key job --resume", "run --key job --resume -E 0 -- echo ran"] {
+            for line in [
+                "release --key job", "acquire --ttl 1m --key job --resume", "run --key job --resume -E 0 -- echo ran",
+            ] {
                 let spent = try await ask(line, first.handle, environment)
                 #expect(spent.status == 74 && spent.output.isEmpty && spent.errorLines.count == 1, "\(spent)")
                 for handle in ["", String(second.handle.dropLast()), "tickets:"] {
@@ -40,15 +43,22 @@ struct DetachedLockTests {
         }
     }
 
-    @Test("acquire refuses a long --ttl without --maximum-ttl, and releases the lock if it cannot print the handle")
+    @Test("acquire needs a --ttl, which only a guard limits, and releases the lock if it cannot print the handle")
     func limits() async throws {
         try await JobLock.with { job in
-            let refused = try await job.ask("acquire --ttl 20m")
-            #expect(refused.status == 64 && refused.errors.contains("redislock run"), "\(refused)")
+            for (options, advice) in [
+                ("", "--ttl is required"), ("--resume", "--ttl is required"), ("--maximum-ttl 2h", "--ttl is required"),
+                ("--ttl 25h", "24h"), ("--ttl 20m --maximum-ttl 10m", "omit --maximum-ttl"),
+                ("--ttl 20m --restart-guard", "redislock run"), ("--ttl 20m --replicas 0", "redislock run"),
+            ] {
+                let refused = try await job.ask("acquire \(options)")
+                #expect(refused.status == 64 && refused.errors.contains(advice), "\(refused)")
+            }
             let unwritten = try await Tool.run(
-                .name("sh"), ["-c", "'\(Tool.path)' acquire --key job 1</dev/null"], environment: job.environment)
+                .name("sh"), ["-c", "'\(Tool.path)' acquire --ttl 1m --key job 1</dev/null"],
+                environment: job.environment)
             #expect(try unwritten.status == 70 && job.server.command("EXISTS", "job") == "0", "\(unwritten)")
-            #expect(try await job.ask("acquire --maximum-ttl 2h").status == 0)
+            #expect(try await job.ask("acquire --ttl 2h").status == 0)
             #expect(try #require(Int(job.server.command("TTL", "job"))) > 6000)
         }
     }
@@ -58,9 +68,9 @@ struct DetachedLockTests {
         arguments: [("0", "--replicas 0"), ("0", "--restart-guard"), ("1", "-n")])
     func noGrants(maxmemory: String, options: String) async throws {
         try await JobLock.with { job in
-            let handle = try variables(await job.ask("acquire")).handle
+            let handle = try variables(await job.ask("acquire --ttl 1m")).handle
             try job.server.command("CONFIG", "SET", "maxmemory", maxmemory)
-            let resume = "acquire --key job --resume \(options)"
+            let resume = "acquire --ttl 1m --key job --resume \(options)"
             let refused = try await ask(resume, handle, job.environment)
             #expect(refused.status == 69 && refused.errors.contains("lock is unchanged"), "\(refused)")
             let released = try await ask("release --key job \(options)", handle, job.environment)
@@ -76,7 +86,7 @@ struct DetachedLockTests {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
             let environment = ["REDISLOCK_NODES": group.url]
             #expect(try await ask("init --replicas 1", "", environment).status == 0)
-            let handle = try variables(await ask("acquire --key job --replicas 1", "", environment)).handle
+            let handle = try variables(await ask("acquire --ttl 1m --key job --replicas 1", "", environment)).handle
             let replica = group.replicas[0]
             try replica.pause()
             try group.master.command("CONFIG", "RESETSTAT")
@@ -87,13 +97,12 @@ struct DetachedLockTests {
         }
     }
 
-    @Test("A resume shortens a lock only if --ttl is given, and then prints a warning")
-    func neverShorter() async throws {
+    @Test("A resume that shortens a lock prints a warning")
+    func shorter() async throws {
         try await JobLock.with { job in
-            var handle = try variables(await job.ask("acquire --maximum-ttl 30m")).handle
+            var handle = try variables(await job.ask("acquire --ttl 30m")).handle
             for (options, words, isLong) in [
-                ("", "--maximum-ttl", true), ("--maximum-ttl 30m", "", true), ("--ttl 1m", "shortened", false),
-                ("", "", false),
+                ("--ttl 30m", "", true), ("--ttl 1m", "expires sooner", false), ("--ttl 1m", "", false),
             ] {
                 let result = try await ask("acquire --key job --resume \(options)", handle, job.environment)
                 handle = try variables(result).handle
@@ -110,7 +119,7 @@ struct DetachedLockTests {
             try quorum.servers[1].command("SET", "job", "somebody")
             try quorum.servers[2].pause()
             let isHeld = { try quorum.servers[0].command("EXISTS", "job") == "1" }
-            let arguments = ["acquire", "--key", "job", "--node-timeout", "15s"]
+            let arguments = ["acquire", "--ttl", "1m", "--key", "job", "--node-timeout", "15s"]
             let result = try await Tool.run(arguments: arguments, environment: quorum.environment) { running, _ in
                 try await waitUntil("a node has granted the lock") { try isHeld() }
                 try running.send(.terminate)

@@ -34,10 +34,11 @@ struct HolderTests {
             let script = "echo \"$(uname -n)/$PPID\"; exec '\(Tool.path)' list --json --connect-timeout 20s"
             let lines = try await job.run("", script).output.split(separator: "\n")
             #expect(lines.dropFirst().contains { $0.contains("\"\(lines[0])\"") }, "\(lines)")
+            #expect(lines.contains { $0.contains(/"waiting" ?: null/) }, "\(lines)")
             let command = "\(Tool.path)"
             let none = try await Tool.run(
                 "run", "--key", "job", "--holder", "", "--", command, "list", environment: job.environment)
-            #expect(none.output.contains("(probable)"), "\(none)")
+            #expect(none.output.contains(/\(probable\) .* s +- +-/), "\(none)")
             let long = try await job.run("--holder \(String(repeating: "x", count: 257))")
             #expect(long.status == 64 && long.errors.contains("--holder has 257 bytes"), "\(long)")
         }
@@ -62,7 +63,7 @@ struct HolderTests {
                 try await job.ask("status").output.contains("last run: occurrence 1767225600000 (2026-01-01T00:00:00Z)")
             )
             #expect(try await job.ask("forget").status == 64)
-            #expect(try await job.run(options).status == 75)
+            #expect(try await job.run(options).status == 76)
             #expect(try await job.ask("forget --yes").output.contains("was forgotten"))
             #expect(try await job.run(options, "echo ran").output == "ran\n")
         }

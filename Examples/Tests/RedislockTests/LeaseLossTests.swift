@@ -19,8 +19,7 @@ struct LeaseLossTests {
             }
             #expect(result.output == "told")
             #expect(result.status == 74)
-            #expect(result.errorLines.count == 1)
-            #expect(result.errors.contains("not ours any more"))
+            #expect(result.errorLines.last?.contains(/was lost: .*not ours any more/) == true)
         }
     }
 

@@ -58,7 +58,7 @@ struct MaintenanceTests {
                 """
             let result = try await Tool.run(.name("sh"), ["-c", line, "\(Tool.path)"], environment: job.environment)
             let lines = result.output.split(separator: "\n")
-            #expect(lines.count == 2 && lines[0].contains("redislock init") && lines.last == "ran", "\(result)")
+            #expect(lines[0].contains("redislock init") && lines.last == "ran", "\(result)")
         }
     }
 

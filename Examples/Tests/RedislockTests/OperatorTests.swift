@@ -119,7 +119,11 @@ struct OperatorTests {
         try await RedisTestServer.with { server in
             let first = try await Tool.run(
                 "run", "--node", server.url, "--key", "job", "--", "sh", "-c", "echo $REDISLOCK_FENCING_TOKEN")
-            try server.command("SET", "job", "somebody")
+            try server.command("SET", "job", "a record")
+            let refused = try await Tool.ask("break --key job --yes", on: server.url)
+            #expect(refused.status == 78 && refused.errors.contains("has no expiry"), "\(refused)")
+            #expect(try server.command("GET", "job") == "a record")
+            try server.command("SET", "job", "somebody", "EX", "600")
             let broken = try await Tool.run("break", "--node", server.url, "--key", "job", "--yes")
             #expect(broken.status == 0)
             #expect(broken.output.contains("removed"))

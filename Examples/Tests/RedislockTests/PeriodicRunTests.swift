@@ -5,13 +5,13 @@ import Testing
 
 @Suite("redislock with periodic jobs", .timeLimit(.minutes(5)))
 struct PeriodicRunTests {
-    @Test("A job runs once per period even if it fails, and a second run exits with 75")
+    @Test("A job runs once per period, and a second run exits with 75")
     func oncePerPeriod() async throws {
         // The period began twelve hours ago, so it does not end during the test.
         let start = Int(Date().timeIntervalSince1970) - 43_200
         let offset = "--offset \(start % 86_400)"
         try await JobLock.with { job in
-            #expect(try await job.run("--once-per 24h \(offset)", "exit 3").status == 3)
+            #expect(try await job.run("--once-per 24h \(offset)").status == 0)
             let again = try await job.run("--once-per 1d \(offset)")
             #expect(again.status == 75 && again.errors.contains("already run"), "\(again)")
             let monthly = try await job.run("--occurrence \(start)000 -E 0", "echo ran")
@@ -50,7 +50,7 @@ struct PeriodicRunTests {
                 _ = try await lines.next()
                 try running.send(.terminate)
             }
-            #expect(ended.status == 0 && ended.errors.contains("the run of job is still due"), "\(ended)")
+            #expect(ended.status == 143 && ended.errors.contains("the run of job is still due"), "\(ended)")
             #expect(try await job.run(options.joined(separator: " "), "echo ran").output == "ran\n")
         }
     }
@@ -77,6 +77,18 @@ struct PeriodicRunTests {
             let lost = try await job.run("\(options) --ttl 15s", script)
             #expect(lost.status == 74, "\(lost)")
             #expect(try await job.run(options, "echo ran").output == "ran\n")
+        }
+    }
+
+    @Test(
+        "After a run that has failed or was killed, a retry says so and exits with 76, also with -E",
+        arguments: [("exit 3", "has failed"), ("kill -KILL $PPID", "may have succeeded")])
+    func alreadyAttempted(script: String, words: String) async throws {
+        try await JobLock.with { job in
+            #expect(try await job.run("--occurrence 1000", script).status != 0)
+            try job.server.command("DEL", "job")
+            let retry = try await job.run("--occurrence 1000 -E 0", "echo ran")
+            #expect(retry.status == 76 && retry.output.isEmpty && retry.errors.contains(words), "\(retry)")
         }
     }
 }

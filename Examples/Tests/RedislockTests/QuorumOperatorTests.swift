@@ -231,7 +231,7 @@ struct QuorumOperatorTests {
             }
             #expect(result.status == 74)
 
-            for server in quorum.servers { try server.command("SET", "job", "somebody") }
+            for server in quorum.servers { try server.command("SET", "job", "somebody", "EX", "600") }
             try quorum.servers[0].kill()
             let again = try await Tool.run("break", "--key", "job", "--yes", environment: quorum.environment)
             #expect(again.status == 0)

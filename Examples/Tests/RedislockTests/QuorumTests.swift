@@ -156,7 +156,7 @@ struct QuorumTests {
         try await Quorum.withNew { quorum in
             let result = try await run(quorum, ["--durable", "--wait", "0s"], ["echo", "never"])
             #expect(result.status == 78)
-            #expect(result.errorLines.count == 1)
+            #expect(result.errorLines.last?.contains("appendfsync") == true, "\(result)")
             #expect(result.output == "")
         }
     }

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The remedies that redislock suggests", .timeLimit(.minutes(5)))
 struct RemedyTests {
-    @Test("While Sentinels disagree, no command advises fewer replicas", arguments: ["status", "acquire -n"])
+    @Test("While Sentinels disagree, no command advises fewer replicas", arguments: ["status", "acquire --ttl 1m -n"])
     func disagreement(command: String) async throws {
         try await RedisTestGroup.with(.init(replicas: 0, sentinels: 1)) { stray in
             try await RedisTestGroup.with(.init(replicas: 0, sentinels: 1)) { other in
@@ -60,7 +60,7 @@ struct RemedyTests {
     @Test("A command that takes no lock does not decide how long a new master pauses")
     func bareCommands() async throws {
         try await RedisTestServer.with { server in
-            let lock = try await Tool.ask("acquire --key a", on: server.url)
+            let lock = try await Tool.ask("acquire --ttl 1m --key a", on: server.url)
             let status = try await Tool.ask("status --key b --replicas 0", on: server.url)
             #expect(status.status == 69 && status.errors.contains("pause has not begun"), "\(status)")
             let others: [(String, Int32)] = [

@@ -71,13 +71,16 @@ struct SettingsTests {
         #expect(!"\(error) \(status)".contains("secret"))
     }
 
-    @Test("A prefix with a comment applies, and gets a warning on stderr")
+    @Test("A prefix with a comment is refused in a variable, but not as a flag")
     func commentedPrefix() async throws {
         try await RedisTestServer.with { server in
             let variables = environment("KEY_PREFIX=shop: # our keys", nodes: server.url)
-            #expect(try await read(variables).configuration.keyPrefix == "shop: # our keys")
-            let job = try await run("run --key a -- true", variables)
-            #expect(job.status == 0 && job.output.isEmpty && job.errors.contains("shop: # our keys"), "\(job)")
+            await #expect(throws: LockError.self) { try await read(variables) }
+            let job = try await run("run --key a -- echo ran", variables)
+            #expect(job.status == 64 && job.output.isEmpty && job.errors.contains("shop: # our keys"), "\(job)")
+            let flagged = try await Tool.run(
+                "run", "--key", "a", "--key-prefix", "shop: # our keys", "--", "true", environment: variables)
+            #expect(flagged.status == 0 && flagged.errors.isEmpty, "\(flagged)")
         }
     }
 

@@ -69,7 +69,7 @@ struct SharedServerTests {
             let early = try await Tool.ask("status --key seat:1", on: url)
             #expect(early.status == 69 && early.errors.contains("redislock init"), "\(early)")
             #expect(try await Tool.ask("init", on: cluster.url).status == 0)
-            #expect(try await Tool.ask("acquire --key seat:1 --holder web-3", on: cluster.url).status == 0)
+            #expect(try await Tool.ask("acquire --ttl 1m --key seat:1 --holder web-3", on: cluster.url).status == 0)
             for line in ["status --key seat:1", "list"] {
                 let result = try await Tool.ask(line, on: url)
                 #expect(result.status == 0 && result.output.contains("web-3"), "\(result)")
@@ -99,8 +99,8 @@ struct SharedServerTests {
                 REDISLOCK_KEY_PREFIX=other: redislock init --key-prefix shop: >/dev/null
                 export REDISLOCK_KEY_PREFIX='"shop:"\r'
                 redislock run --key job --occurrence 1 -- printenv REDISLOCK_KEY
-                env $(redislock acquire --key a) redislock release --key a
-                redislock acquire --key a --holder web-3 >/dev/null
+                env $(redislock acquire --ttl 1m --key a) redislock release --key a
+                redislock acquire --ttl 1m --key a --holder web-3 >/dev/null
                 redislock list | grep -c '^a .*web-3'
                 redislock status --key a | grep -c web-3
                 redislock break --key a --yes >/dev/null

@@ -66,7 +66,7 @@ struct SignalTests {
     #if os(Linux)
         @Test(
             "leader, forget and acquire handle SIGTERM and SIGINT, which PID 1 in a container would otherwise not get",
-            arguments: ["leader --follow", "forget --yes", "acquire -w 1h"], [Signal.terminate, .interrupt])
+            arguments: ["leader --follow", "forget --yes", "acquire --ttl 1m -w 1h"], [Signal.terminate, .interrupt])
         func handled(subcommand: String, signal: Signal) async throws {
             try await JobLock.with { job in
                 try job.server.command("SET", "job", "somebody")

@@ -82,7 +82,7 @@ struct TopologyTests {
                 }
                 try running.send(.terminate)
             }
-            #expect(holder.status == 143 && holder.errors == "")
+            #expect(holder.status == 143 && holder.errors.contains("warning: Lock node disconnected"), "\(holder)")
             try await waitUntil("the lock is released", within: .seconds(10)) {
                 (try? group.master.command("EXISTS", "k")) == "0"
             }
@@ -96,7 +96,7 @@ struct TopologyTests {
             for shard in cluster.shards.indices {
                 let (name, master) = ("job:{\(try cluster.name(onShard: shard))}", try cluster.master(ofShard: shard))
                 #expect(try await run("run --key \(name) -- echo ran", on: cluster.url).output == "ran\n")
-                try master.command("SET", name, "another")
+                try master.command("SET", name, "another", "EX", "600")
                 let status = try await run("status --key \(name)", on: cluster.url).output
                 for part in [": held", "\(master.address)  \(try master.term().prefix(8))  1", "add a second"] {
                     #expect(status.contains(part), "\(status)")

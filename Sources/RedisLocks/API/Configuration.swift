@@ -22,8 +22,7 @@ extension RedisLocks {
         /// blocks others. Lower it to recover from a crash sooner, or raise it so that leases survive longer network
         /// outages.
         ///
-        /// Long work does not need a long ttl, because the client renews a lease every third of the ttl. The limit for
-        /// your work is ``maximumHold``, which is 1 hour by default.
+        /// Long work does not need a long ttl, because the client renews a lease every third of the ttl.
         public var ttl: Duration = .seconds(10)
 
         /// The longest ttl that any process may use with these servers and this ``keyPrefix``.
@@ -139,13 +138,12 @@ extension RedisLocks {
 
         /// The longest time for which you can hold a lease, including its renewals.
         ///
-        /// The default is 1 hour, and the range is the ttl to 1 year. Raise it for work that takes longer, or set it to
-        /// `nil` for no limit.
+        /// The default is `nil`, which means no limit. The range is the ttl to 1 year. Set it if work that hangs must not
+        /// block others forever.
         ///
         /// After this time, the lease is lost with the reason ``LeaseLossReason/maximumHold``, and `withLock` cancels
-        /// its body. Work that hangs therefore cannot block others forever. The limit does not apply to an elected
-        /// leader.
-        public var maximumHold: Duration? = .seconds(3600)
+        /// its body. The limit does not apply to an elected leader.
+        public var maximumHold: Duration?
 
         /// How much of a lease is left when the client warns its holder with the event `LeaseEvent.atRisk`.
         ///
@@ -304,9 +302,6 @@ extension RedisLocks {
         /// Whether this client may decide how long a new master pauses. Commands that write, but take no lock, must not.
         @_spi(Redislock) public var recordsTerms: Bool = true
 
-        /// A closure that receives the reason when a login fails that has worked before, and again once a minute.
-        @_spi(Redislock) public var onLoginFailure: (@Sendable (String) -> Void)?
-
         /// How many names one lock may cover.
         ///
         /// The default is 16, and the range is 1 to 128. A call with more names throws
@@ -320,10 +315,9 @@ extension RedisLocks {
         /// provider. It is also the timeout for the requests of ``RedisLocks/status(of:)`` and `breakLock`.
         public var connectTimeout: Duration = .seconds(2)
 
-        /// How long ``RedisLocks/shutdown()`` waits for the bodies that it has cancelled to end.
+        /// How long ``RedisLocks/shutdown()`` waits for holders to release their locks, and for the servers to do so.
         ///
-        /// The default is 5 s, and the range is 0 to 1 hour. Raise it if your bodies need longer to clean up.
-        /// When ``RedisLocks/run()`` ends, it waits as long for the release of leases from `acquire`.
+        /// The default is 5 s, and the range is 0 to 1 hour. Raise it if your work needs longer to stop.
         public var shutdownGrace: Duration = .seconds(5)
 
         /// The name under which this client's connections appear in the server's `CLIENT LIST`.

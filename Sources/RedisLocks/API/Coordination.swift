@@ -142,27 +142,28 @@ extension RedisLocks {
     /// Runs a periodic job under a lock, unless some caller has already run it in the current period.
     ///
     /// ```swift
-    /// // Each period begins at 15:00 UTC, so a timer that fires at 03:00 is in the middle of one.
-    /// try await locks.runOnce("report", every: .seconds(86_400), offset: .seconds(15 * 3600)) { lease in
+    /// try await locks.runOnce("report", every: .seconds(3600)) { lease in
     ///     try await save(fence: lease.fencingToken)
     /// }
     /// ```
     ///
     /// The method does not schedule anything, so call it from a timer on each machine. Each scheduled run is called an
-    /// *occurrence*, and is identified by the start of its period. ``Configuration/maximumHold`` limits how long a run
-    /// may take. If you have no scheduler, use ``jobService(_:schedule:guarantee:startingDeadline:ttl:maximumHold:_:)``.
+    /// *occurrence*, and is identified by the start of its period. A call in the last 5 s of a period, or in its last
+    /// tenth if that is shorter, waits for the next period and belongs to it.
+    ///
+    /// If you have no scheduler, use ``jobService(_:schedule:guarantee:startingDeadline:ttl:maximumHold:_:)``.
     ///
     /// - Parameters:
     ///   - name: the name of the job's lock. Give each schedule its own name.
     ///   - period: the length of a period, from 1 s to 366 days. Periods are counted from 1970 in UTC, by this
     ///     machine's clock.
-    ///   - offset: the time by which the start of each period is shifted. Choose it so that your timers fire in the
-    ///     middle of a period. Near a boundary, a timer that fires early would fall into the previous period.
+    ///   - offset: the time by which the start of each period is shifted. If summer time moves your timers,
+    ///     choose it so that they fire in the middle of a period.
     ///   - guarantee: whether another caller repeats a run that has failed.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
     ///   - wait: how long to wait for the lock. If it is `nil`, the call waits for up to one period with
-    ///     ``RunGuarantee/untilDone``. Otherwise it waits for servers that fail, as a lock with
-    ///     ``Configuration/wait`` does, but not for a holder. Only after such a failure does it give a holder up to 2 s.
+    ///     ``RunGuarantee/untilDone``. Otherwise it waits for ``Configuration/wait``, unless this occurrence is
+    ///     running or done.
     ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: the job. It receives the lease.
     /// - Returns: a ``RunOutcome`` with the value that `body` returns, or with the reason why `body` has not run.
@@ -202,8 +203,8 @@ extension RedisLocks {
     ///   - guarantee: whether another caller repeats a run that has failed.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
     ///   - wait: how long to wait for the lock. If it is `nil`, the call waits for up to one day with
-    ///     ``RunGuarantee/untilDone``. Otherwise it waits for servers that fail, as a lock with
-    ///     ``Configuration/wait`` does, but not for a holder. Only after such a failure does it give a holder up to 2 s.
+    ///     ``RunGuarantee/untilDone``. Otherwise it waits for ``Configuration/wait``, unless this occurrence is
+    ///     running or done.
     ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: the job. It receives the lease.
     /// - Returns: a ``RunOutcome`` with the value that `body` returns, or with the reason why `body` has not run.

@@ -267,7 +267,7 @@ extension LockError {
         let names = lease.names
         let advice =
             reason == .maximumHold
-            ? " For longer work, pass `maximumHold` to `lock` or `jobService`, or raise `Configuration.maximumHold`, which is 1 h by default."
+            ? " For longer work, raise the `maximumHold` that was given to `lock`, `jobService` or the client."
             : ""
         return LockError(
             .leaseLost(reason), "The lease on \(names.quoted) was lost: \(reason). Others may hold it now.\(advice)",

@@ -43,10 +43,10 @@ public struct HeldLock: Sendable, Hashable {
     public let holderNames: [String]
     /// How much longer the servers keep the lock if nobody renews it.
     public let remaining: Duration
-    /// The number of requests that wait in the lock's queue on the server.
+    /// The number of requests that wait in the lock's queue on the server, or `nil` if the number is unknown.
     ///
-    /// Tasks that wait for a plain lock are not counted, unless they have joined such a queue.
-    public let waiting: Int
+    /// It is unknown for a plain lock without a queue, because its waiters do not register with the server.
+    public let waiting: Int?
     /// Whether the key looks like a lock, but could also be another program's data.
     ///
     /// It is `true` for a plain lock whose holder has no name. The value of such a lock is just 40 hexadecimal digits,

@@ -12,8 +12,8 @@ extension RedisLocks {
     ///
     /// For a fair lock, a read lock or a semaphore, pass a ``LockMode``, as in `as: .fair`.
     ///
-    /// While `body` runs, the client renews the lease every third of the time to live (`ttl`). It does so for up to
-    /// ``Configuration/maximumHold``, which is 1 h by default. Raise that limit if your work takes longer.
+    /// While `body` runs, the client renews the lease every third of the time to live (`ttl`). To limit how long
+    /// that goes on, set ``Configuration/maximumHold``.
     ///
     /// If the lease is lost, the method cancels `body`, waits for it to end, and throws. A body that ignores
     /// cancellation keeps working without the lock. So check ``Lease/isValid`` before each side effect, and let your
@@ -180,8 +180,7 @@ extension RedisLocks {
     /// which releases the lock for you and cancels the work if the lease is lost. With `acquire`, you must watch
     /// ``Lease/events`` or check ``Lease/isValid`` yourself.
     ///
-    /// The client renews the lease until you release it, but for at most ``Configuration/maximumHold``, which is 1 h by
-    /// default. After that time, the lease is lost.
+    /// The client renews the lease until you release it, or until ``Configuration/maximumHold`` if you have set that.
     ///
     /// If you drop your last reference to a lease without releasing it, for example because your work throws, the
     /// client releases it in the background and logs that at the level `notice`. Calling `release()` after your work
@@ -268,8 +267,7 @@ extension RedisLocks {
 
     // MARK: Writing under a fence
 
-    /// Runs `body` under a lock with the lease's fencing token, and retries with a new lease if your store refuses the
-    /// token.
+    /// Runs `body` under a lock with the lease's fencing token, and raises the tokens if your store refuses it.
     ///
     /// ```swift
     /// try await locks.withFence("account:7") { token in
@@ -282,9 +280,11 @@ extension RedisLocks {
     /// ```
     ///
     /// A ``StaleFence`` means that this process was paused until its lease had expired, or that the lock servers have
-    /// lost their data. The method counts it in the metric `reservations_stale_fences_total`, acquires the lock again,
-    /// and runs `body` from the beginning, **including its other effects**, such as a payout. It never bypasses the fence.
-    /// If the error has ``StaleFence/seen``, the method passes that token to the servers, so that their next token is greater.
+    /// lost their data. The method counts it in the metric `reservations_stale_fences_total`, and throws it. If the error
+    /// has ``StaleFence/seen``, the method passes that token to the servers, so that the next call gets a greater one.
+    ///
+    /// If `body` is one transaction without other effects, pass `attempts: 3`. After a refusal, the method then acquires
+    /// the lock again, and runs `body` from the beginning.
     ///
     /// Once `body` has returned, the method returns its result even if the lease was lost in the meantime, because your
     /// store has checked the token. So `LockError.Code.leaseLost` always means that `body` has thrown, either because
@@ -299,21 +299,21 @@ extension RedisLocks {
     ///   - mode: the ``LockMode`` in which to hold the lock. The default is the plain lock.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, the client's `ttl` applies.
     ///   - wait: how long each attempt waits for the lock. If it is `nil`, the client's `wait` applies.
-    ///   - attempts: the maximum number of times to run `body`. A value below 1 counts as 1.
+    ///   - attempts: the maximum number of times to run `body`, with all its effects. A value below 1 counts as 1.
     ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: the work to do with the fencing token. It must commit before it returns, and must throw ``StaleFence``
     ///     if the fence has refused its write.
     /// - Returns: the value that `body` returns.
-    /// - Throws: ``StaleFence`` if the last attempt was refused as well, or any other error of `withLock` or `body`.
+    /// - Throws: ``StaleFence`` if the last attempt was refused, or any other error of `withLock` or `body`.
     public func withFence<Result>(
-        _ name: String, as mode: LockMode = .exclusive, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 3,
+        _ name: String, as mode: LockMode = .exclusive, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 1,
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Int64) async throws -> Result
     ) async throws -> Result {
         try await lock(name, as: mode, ttl: ttl).withFence(wait: wait, attempts: attempts, isolation: isolation, body)
     }
 
-    /// Runs `body` under a lock on several names with one fencing token, and retries if your store refuses the token.
+    /// Runs `body` under a lock on several names with one fencing token, which your store may refuse.
     ///
     /// ```swift
     /// try await locks.withFence(["account:7", "account:8"]) { token in
@@ -322,21 +322,21 @@ extension RedisLocks {
     /// }
     /// ```
     ///
-    /// A retry repeats the whole body, so write all rows in one transaction. The method takes all names or none. In
+    /// Write all rows in one transaction, so that a refusal changes none. The method takes all names or none. In
     /// every other respect, it behaves like the form of `withFence` that takes one name.
     ///
     /// - Parameters:
     ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, the client's `ttl` applies.
     ///   - wait: how long each attempt waits for the lock. If it is `nil`, the client's `wait` applies.
-    ///   - attempts: the maximum number of times to run `body`. A value below 1 counts as 1.
+    ///   - attempts: the maximum number of times to run `body`, with all its effects. A value below 1 counts as 1.
     ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: the work to do with the fencing token. If a row refuses the token, it must write nothing, and throw
     ///     ``StaleFence`` with the greatest fence of the rows.
     /// - Returns: the value that `body` returns.
-    /// - Throws: ``StaleFence`` if the last attempt was refused as well, or any other error of `withLock` or `body`.
+    /// - Throws: ``StaleFence`` if the last attempt was refused, or any other error of `withLock` or `body`.
     public func withFence<Result>(
-        _ names: some Collection<String>, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 3,
+        _ names: some Collection<String>, ttl: Duration? = nil, wait: Wait? = nil, attempts: Int = 1,
         isolation: isolated (any Actor)? = #isolation,
         _ body: nonisolated(nonsending) (Int64) async throws -> Result
     ) async throws -> Result {

@@ -88,11 +88,11 @@ extension RedisLocks {
             }
         }
 
-        /// Runs `body` with the lock's fencing token, and repeats it under a new lease if it throws ``StaleFence``.
+        /// Runs `body` with the lock's fencing token, and raises the tokens if it throws ``StaleFence``.
         ///
-        /// `attempts` limits how often `body` runs.
+        /// With `attempts` above 1, a refused `body` runs again under a new lease, with all its effects.
         public func withFence<Result>(
-            wait: Wait? = nil, attempts: Int = 3, isolation: isolated (any Actor)? = #isolation,
+            wait: Wait? = nil, attempts: Int = 1, isolation: isolated (any Actor)? = #isolation,
             _ body: nonisolated(nonsending) (Int64) async throws -> Result
         ) async throws -> Result {
             var attempt: Int = 1

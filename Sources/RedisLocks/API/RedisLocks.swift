@@ -45,13 +45,13 @@ public final class RedisLocks: Service, Sendable {
     ///     ``LockNodes/cluster(_:)`` or ``LockNodes/redlock(_:)-([String])``.
     ///   - configuration: the defaults and limits for the client's locks.
     ///   - logger: the logger for background events, such as lost leases, failed renewals and connection changes. By
-    ///     default, the client logs nothing.
+    ///     default, the client logs warnings and errors to the backend of swift-log, with the label `redis-locks`.
     /// - Throws: ``LockError/Code/misconfigured`` if a URL or the configuration is invalid, or if the process has
     ///   reached its limit of open files.
     public init(
         _ nodes: LockNodes,
         configuration: Configuration = Configuration(),
-        logger: Logger = Logger(label: "redis-locks", factory: { _ in SwiftLogNoOpLogHandler() })
+        logger: Logger? = nil
     ) throws(LockError) {
         try nodes.check()
         try configuration.check(nodes: nodes.nodes.count)
@@ -61,7 +61,7 @@ public final class RedisLocks: Service, Sendable {
         runtime.hasFailoverGuard = factory.rules != nil
         runtime.initAdvice = factory.initAdvice
         runtime.measuresLatency = LockMetrics.areCollected
-        runtime.tellsOfSuccess = LockMetrics.areCollected || logger.logLevel <= .debug
+        runtime.tellsOfSuccess = LockMetrics.areCollected || logger?.logLevel ?? .warning <= .debug
         maximumNamesPerLock = configuration.maximumNamesPerLock
         isCluster = nodes.isCluster
         client = try LockClient(
@@ -100,7 +100,7 @@ public final class RedisLocks: Service, Sendable {
     ///     ``LockNodes/cluster(_:)`` or ``LockNodes/redlock(_:)-([String])``.
     ///   - configuration: the defaults and limits for the client's locks.
     ///   - logger: the logger for background events, such as lost leases, failed renewals and connection changes. By
-    ///     default, the client logs nothing.
+    ///     default, the client logs warnings and errors to the backend of swift-log, with the label `redis-locks`.
     ///   - isolation: the caller's actor, on which `body` runs.
     ///   - body: the work to do with the client.
     /// - Returns: the value that `body` returns.
@@ -108,7 +108,7 @@ public final class RedisLocks: Service, Sendable {
     public static func with<Result>(
         _ nodes: LockNodes,
         configuration: Configuration = Configuration(),
-        logger: Logger = Logger(label: "redis-locks", factory: { _ in SwiftLogNoOpLogHandler() }),
+        logger: Logger? = nil,
         isolation: isolated (any Actor)? = #isolation,
         _ body: (RedisLocks) async throws -> sending Result
     ) async throws -> sending Result {
@@ -150,7 +150,7 @@ public final class RedisLocks: Service, Sendable {
     /// try await group.run()
     /// ```
     ///
-    /// The method calls ``connect()`` at the start, and shuts the client down at the end. If the nodes cannot be reached yet,
+    /// The method calls ``connect()`` at the start, and ``shutdown()`` at the end. If the nodes cannot be reached yet,
     /// it logs a warning and keeps running.
     ///
     /// Always pass `gracefulShutdownSignals`, because a group handles no signals by default. SIGTERM would then kill
@@ -158,11 +158,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// A group stops its services in reverse order. List the client before the services that use it, so that their
     /// bodies can finish without being cancelled. The group waits for those services, so wrap long work in
-    /// `cancelWhenGracefulShutdown`.
-    ///
-    /// When this method ends, a lease from `acquire` is lost at once, and its holder has ``Configuration/shutdownGrace``
-    /// to release it. After a graceful shutdown, the client then releases the lock, and does so earlier if the lease's time is
-    /// over. If the task was cancelled, the lock is left to expire.
+    /// `cancelWhenGracefulShutdown`, and catch its error as `docs/deploying.md#stopping` shows.
     ///
     /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work. The client is
     ///   then shut down, and later calls throw ``LockError/Code/closed`` with this error in their message.
@@ -176,25 +172,18 @@ public final class RedisLocks: Service, Sendable {
             return
         } catch {
             let cause: ShutdownCause = error.code == .cancelled ? .cancelled : .failedStart(error)
-            await client.shutdown(because: cause, policy: Task.isCancelled ? .expireAfterGrace : .releaseAtOnce)
+            await client.shutdown(because: cause)
             throw error
         }
         try? await gracefulShutdown()
-        guard Task.isCancelled else {
-            return await client.shutdown(because: .gracefulShutdown, policy: .releaseAfterGrace)
-        }
-        // A group cancels all its services at once, so the others may still be working.
-        await client.shutdown(because: .cancelled, policy: .expireAfterGrace)
+        await client.shutdown(because: Task.isCancelled ? .cancelled : .gracefulShutdown)
     }
 
-    /// Cancels the work that runs under the client's locks, releases the locks, and closes the connections.
+    /// Ends all leases, waits for their holders to release them, and closes the connections.
     ///
-    /// Waiting tasks get ``LockError/Code/closed``, and all leases are lost. The method waits for the cancelled bodies
-    /// for at most ``Configuration/shutdownGrace``. If a body is still running after that time, its lock is left to
-    /// expire, because the body may still rely on it. You can safely call this method more than once.
-    ///
-    /// A lease from ``acquire(_:as:ttl:wait:onPosition:)`` has no body to wait for, so its lock is released at once.
-    /// Stop your work under such a lease before you shut down.
+    /// Waiting tasks get ``LockError/Code/closed``, all leases are lost, and running bodies are cancelled. Each holder
+    /// then has ``Configuration/shutdownGrace`` to end its body, or to release or drop its lease from `acquire`. Any
+    /// other lock is left to expire, because its holder may still be working. You can call this method more than once.
     ///
     /// Do not call this method inside a body. It would wait for that body until the grace period is over.
     public func shutdown() async {
@@ -257,7 +246,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// ```swift
     /// let list = try await locks.heldLocks(prefix: "job:")
-    /// for lock in list.locks { print(lock.name, lock.holderNames, lock.waiting) }
+    /// for lock in list.locks { print(lock.name, lock.holderNames, lock.remaining) }
     /// ```
     ///
     /// The method acquires no lock. It uses `SCAN`, so the Redis user needs the permission `+scan`. The list is not a
@@ -331,11 +320,11 @@ public final class RedisLocks: Service, Sendable {
     /// that lacked it. Check with ``status(of:)``, and break the lock again if necessary.
     ///
     /// - Parameter name: the name of the lock.
-    /// - Returns: `true` if a holder lost the lock. Any string under that key counts as a holder and is deleted, even
+    /// - Returns: `true` if a holder lost the lock. Any string that expires counts as a holder and is deleted, even
     ///   if another library wrote it.
     /// - Throws: ``LockError/Code/quorumUnreachable`` if too few nodes respond, or ``LockError/Code/closed`` if the
     ///   client was shut down. It throws ``LockError/Code/misconfigured`` if the name is invalid, the servers refuse
-    ///   the request, or the key is not a string. Such a key contains other data, and is left unchanged.
+    ///   the request, or the key has no expiry or is not a string. Such a key is no lock, and is left unchanged.
     @discardableResult
     public func breakLock(_ name: String) async throws(LockError) -> Bool {
         try await Administrator(client: client).breakLock(name)

@@ -73,7 +73,18 @@ struct Administrator {
                 "Too few nodes answered to break the lock \([name].quoted).", names: [name],
                 nodes: reports)
         }
-        return answers.responses.contains { if case .reply(.released(1...)) = $0 { true } else { false } }
+        let kept: [NodeReport] = zip(answers.labels, answers.responses).filter { $1 == .reply(.persistent) }
+            .map { label, _ in NodeReport(.heldByOther(remaining: nil), at: label) }
+        let wasHeld: Bool = answers.responses.contains { if case .reply(.released(1...)) = $0 { true } else { false } }
+        guard !kept.isEmpty else { return wasHeld }
+        let error = LockError(
+            .misconfigured,
+            "The key of \([name].quoted) has no expiry, unlike a lock, so it was left unchanged. Check the name and the key "
+                + "prefix. If you are sure that no application needs the key, delete it with DEL.",
+            names: [name], nodes: kept)
+        guard wasHeld else { throw error }
+        client.observer.log(.warning, "A lock was broken, but not on every node", ["error": "\(error)"])
+        return true
     }
 
     func initializeNodes(force: Bool) async throws(LockError) -> [NodeInitialization] {

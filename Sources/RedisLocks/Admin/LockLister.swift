@@ -103,10 +103,12 @@ extension HeldLock {
         let queues = group.compactMap(\.queue)
         guard holding.kind != .tickets || queues.contains(where: { $0.admitted > 0 }) else { return nil }
         let holders = queues.max { $0.holders.count < $1.holders.count }?.holders ?? []
+        let queued: Int = queues.map(\.waiting).max() ?? 0
         self.init(
             name: name, mode: holders.first?.mode ?? .exclusive,
             holderNames: ([holding.holderName] + holders.map(\.name)).compactMap(\.self),
             remaining: .milliseconds(group.map(\.holding.remaining).min() ?? 0),
-            waiting: queues.map(\.waiting).max() ?? 0, isProbable: holding.kind == .plain(holderName: nil))
+            waiting: holding.kind == .tickets || queued > 0 ? queued : nil,
+            isProbable: holding.kind == .plain(holderName: nil))
     }
 }

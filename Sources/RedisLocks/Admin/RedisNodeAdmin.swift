@@ -133,10 +133,17 @@ struct RedisNodeAdmin {
     func breakLock(_ name: LockName, isAsking: Bool) {
         var get = RedisCommand(verb: "GET")
         get.append(bytes: name.bytes)
-        node.connection.submit(isAsking ? [.asking, get] : [get], deadline: deadline) { results in
-            let result = results[results.count - 1]
+        var expiry = RedisCommand(verb: "PTTL")
+        expiry.append(bytes: name.bytes)
+        node.connection.submit(isAsking ? [.asking, get, .asking, expiry] : [get, expiry], deadline: deadline) {
+            results in
+            let result = results[isAsking ? 1 : 0]
             guard case .success(.bulk(let owner)) = result else {
                 return completion(node.response(to: result) { $0.isNull ? .released(0) : nil })
+            }
+            let remaining = results[results.count - 1]
+            guard case .success(.integer(let time)) = remaining, time != -1 else {
+                return completion(node.response(to: remaining) { $0.integer == -1 ? .persistent : nil })
             }
             let call = ExclusivePrimitive().release([name], value: owner)
             node.release(by: call, isAsking: isAsking, deadline: deadline) { response, _ in completion(response) }

@@ -31,11 +31,14 @@ enum HeldLocks {
             guard entry.state.status(at: client.now) == .held else { continue }
             all += entry.state.names
             guard let name = entry.state.names.first(where: names.contains) else { continue }
-            throw LockError(
+            let error = LockError(
                 .reentrant,
                 "The lock \([name.string].quoted) was asked for inside its own body, where it would wait for itself; pass the "
                     + "lease on, or ask in a detached task for which the body does not wait.",
                 names: names.map(\.string))
+            // A task that nobody awaits would drop the error.
+            client.observer.log(.warning, "A lock was refused", ["names": [.string(name.string)], "error": "\(error)"])
+            throw error
         }
         return all
     }

@@ -18,7 +18,7 @@ final class LockClient: Sendable {
     /// but the sanitizer misses that ordering if the answer comes before the task has suspended.
     private let hasAnswered = Atomic(false)
 
-    init(configuration: RedisLocks.Configuration, nodes: Int, logger: Logger, runtime: LockRuntime) throws(LockError) {
+    init(configuration: RedisLocks.Configuration, nodes: Int, logger: Logger?, runtime: LockRuntime) throws(LockError) {
         self.configuration = configuration
         clock = RuntimeClock(
             timers: runtime.timers, on: runtime.reactor, executor: runtime.cancellationExecutor,
@@ -26,16 +26,9 @@ final class LockClient: Sendable {
         prefix = try KeyPrefix(configuration.keyPrefix)
         quorum = Quorum(of: nodes)
         defaultTimes = try configuration.terms(names: [], ttl: nil, nodes: nodes).times
-        let observer = LockObserver(logger: logger, onLoginFailure: configuration.onLoginFailure)
+        let observer = LockObserver(logger: logger)
         self.observer = observer
         engine = LockEngine(runtime: runtime, configuration: configuration) { observer.post($0) }
-        if prefix.seemsToHaveComment {
-            observer.serviceLogger.warning(
-                """
-                The key prefix seems to include a comment, so this process shares no locks with those that have the \
-                prefix alone. Before you change it, read `docs/operating/upgrading.md#adopting-a-key-prefix`
-                """, metadata: ["key_prefix": "\"\(prefix)\""])
-        }
     }
 
     deinit {
@@ -53,11 +46,13 @@ final class LockClient: Sendable {
     var now: Instant { engine.runtime.timers.now }
     var hasShutDown: Bool { isShutDown.load(ordering: .relaxed) }
 
-    func shutdown(because cause: ShutdownCause = .requested, policy: ShutdownPolicy = .releaseAtOnce) async {
-        await engine.close(because: cause, policy: policy)
+    func shutdown(because cause: ShutdownCause = .requested) async {
+        await engine.close(because: cause)
         isShutDown.store(true, ordering: .relaxed)
-        if engine.runtime.endsReactor { await engine.runtime.reactor.stopAndWait() }
         observer.finish()
+        // The process may exit next. A test bed's clock would run on while a log handler works.
+        if !clock.isVirtual { await observer.waitUntilLogged(on: clock) }
+        if engine.runtime.endsReactor { await engine.runtime.reactor.stopAndWait() }
     }
 
     /// Checks the arguments, and builds a request for the current task.
@@ -197,7 +192,7 @@ final class LockClient: Sendable {
         if case .detached = result, let before = grant.state.deadlineBeforeResume, grant.state.deadline < before {
             observer.log(
                 .warning,
-                "A detached lock expires sooner than before it was resumed: pass its `ttl` when you resume it",
+                "A detached lock expires sooner than before it was resumed: to prevent that, resume it with a longer `ttl`",
                 [
                     "names": .array(grant.state.names.map { .string($0.string) }),
                     "remaining": "\((grant.state.deadline - now).inSeconds)",

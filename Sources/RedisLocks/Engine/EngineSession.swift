@@ -111,4 +111,14 @@ final class EngineSession {
         handles.close(because: cause)
         leases.close()
     }
+
+    /// Call this after ``close(because:)``. Waits for the holders, and then for their releases, which may have to follow a
+    /// failover.
+    func whenReleased(within grace: Duration, _ completion: @escaping () -> Void) {
+        let end: Instant = context.now + grace
+        leases.whenEmpty(within: grace) { [self] in
+            if !leases.isEmpty { context.report(.leftToExpire(names: leases.names.map(\.string))) }
+            context.releases.whenSettled(by: max(end, context.now + .seconds(1)), completion)
+        }
+    }
 }

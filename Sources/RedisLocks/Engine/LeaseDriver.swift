@@ -29,6 +29,7 @@ final class LeaseDriver {
     /// The leases by the id of their holder. Even a lost lease stays here until its holder releases it.
     private var leases: [LockRequest.ID: Lease] = [:]
     private var onEmpty: (() -> Void)?
+    private var isClosing: Bool = false
     private var nodes: NodeGroup { context.nodes }
 
     init(_ context: EngineContext) {
@@ -37,6 +38,8 @@ final class LeaseDriver {
     }
 
     var isEmpty: Bool { leases.isEmpty }
+    /// The names of all leases that their holders have not released.
+    var names: [LockName] { leases.sorted { $0.key < $1.key }.flatMap(\.value.holder.terms.names) }
     func terms(of id: LockRequest.ID) -> LockTerms? { leases[id]?.holder.terms }
 
     func held(by id: LockRequest.ID) -> (state: LeaseState, owner: OwnerID)? {
@@ -141,21 +144,8 @@ final class LeaseDriver {
 
     /// Marks all leases as lost. Each keeps its keys until it is released.
     func close() {
+        isClosing = true
         for (_, lease) in leases.sorted(by: { $0.key < $1.key }) { lose(lease, .shutdown) }
-    }
-
-    func releaseThoseWithoutBody() {
-        for id in leases.filter({ !$0.value.holder.hasBody }).keys.sorted() { _ = release(id) { _ in } }
-    }
-
-    /// Call this after ``close()``. A lost lease has no other use for its timer.
-    func releaseThoseWithoutBodyAtDeadline() {
-        for (id, lease) in leases.sorted(by: { $0.key < $1.key }) where !lease.holder.hasBody {
-            context.reset(&lease.timer, to: lease.machine.deadline) {
-                lease.timer = nil
-                if self.leases[id] != nil { _ = self.release(id) { _ in } }
-            }
-        }
     }
 
     func whenEmpty(within limit: Duration, _ completion: @escaping () -> Void) {
@@ -222,7 +212,7 @@ final class LeaseDriver {
             let request = NodeRequest.release(names: terms.names, owner: owner, kind: terms.kind)
             send(request, to: node, for: lease) { machine, reply, _ in machine.releaseAnswered(by: node, with: reply) }
         case .releaseInBackground(let node, let mayGrantLater):
-            context.releases.release(terms, owner: owner, at: node, mayGrantLater: mayGrantLater)
+            context.releases.release(terms, owner: owner, at: node, mayGrantLater: mayGrantLater, isAwaited: isClosing)
         case .released(.released): lease.onReleased(.released)
         case .released(.unknown(let outcomes)): lease.onReleased(.unknown(nodes.reports(outcomes)))
         case .released(.taken):

@@ -229,22 +229,20 @@ package actor LockEngine {
 
     /// Refuses new requests, ends all leases, and closes the connections after the releases have been sent.
     ///
-    /// Bodies are cancelled and given ``RedisLocks/Configuration/shutdownGrace`` to end. The keys of those that do not
-    /// are left to expire, because the body may still be working under them.
+    /// Holders get ``RedisLocks/Configuration/shutdownGrace`` to release their leases. The keys of those that do not are
+    /// left to expire, because they may still be working.
     ///
-    /// - Parameters:
-    ///   - cause: what the errors of later requests say. Only that of the first call counts.
-    ///   - policy: whether leases without a body get that time, too, and what happens to them afterwards.
-    package func close(because cause: ShutdownCause = .requested, policy: ShutdownPolicy = .releaseAtOnce) async {
+    /// - Parameter cause: what the errors of later requests say. Only that of the first call counts.
+    package func close(because cause: ShutdownCause = .requested) async {
         firstCause.withLock { $0 = $0 ?? cause }
         if case .closing(let session, let callers) = state {
-            if policy == .releaseAtOnce { session.leases.releaseThoseWithoutBody() }
             return await withCheckedContinuation { state = .closing(session, callers + [$0]) }
         }
-        if beginClosing(policy: policy) != nil {
+        if beginClosing() != nil {
             // The session lasts until the state changes below. Swift 6.2 reports a data race if both closures capture it.
-            await withCheckedContinuation { session?.leases.whenEmpty(within: configuration.shutdownGrace, $0.resume) }
-            if policy == .releaseAfterGrace { session?.leases.releaseThoseWithoutBody() }
+            let endWait: (() -> Void)? = observeWait(for: session?.leases.names ?? [])
+            await withCheckedContinuation { session?.whenReleased(within: configuration.shutdownGrace, $0.resume) }
+            endWait?()
             await withCheckedContinuation {
                 session?.context.nodes.writeBack(within: .seconds(1), completion: $0.resume)
             }
@@ -262,15 +260,10 @@ package actor LockEngine {
         state = .closed
     }
 
-    private func beginClosing(policy: ShutdownPolicy = .releaseAtOnce) -> EngineSession? {
+    private func beginClosing() -> EngineSession? {
         guard case .running(let session) = state else { return nil }
         state = .closing(session, [])
         session.close(because: shutdownCause)
-        switch policy {
-        case .releaseAtOnce: session.leases.releaseThoseWithoutBody()
-        case .releaseAfterGrace: session.leases.releaseThoseWithoutBodyAtDeadline()
-        case .expireAfterGrace: break
-        }
         return session
     }
 }

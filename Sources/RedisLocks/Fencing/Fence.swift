@@ -37,7 +37,7 @@ public struct Fence: Hashable, Sendable, Codable {
 
 /// An error that reports a write that was refused because the data had already seen a greater fencing token.
 ///
-/// Nothing was written. Throw this error from the body of `withFence` to run the body again under a new lease.
+/// Nothing was written. Throw this error from the body of `withFence`, so that the next lease gets a token that fits.
 public struct StaleFence: Error, Hashable, Sendable, CustomStringConvertible {
     /// The fencing token of the refused write.
     public let token: Int64

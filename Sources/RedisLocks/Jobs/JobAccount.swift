@@ -1,4 +1,5 @@
-/// What has become of a scheduled job's latest occurrence. It is for reports, and never decides whether a run is due.
+/// What has become of a scheduled job's latest occurrence. It is for reports, and decides about a run only after a
+/// change of the schedule.
 package struct JobAccount: Sendable, Equatable {
     package enum Outcome: String, Sendable {
         /// A run was about to start, and has recorded no end.
@@ -65,6 +66,16 @@ struct JobRecords {
         guard let lastRun else { return false }
         return lastRun.occurrence >= occurrence
     }
+
+    /// Whether that very occurrence is the last run, and was not forgotten.
+    func isRecorded(_ occurrence: Int64) -> Bool { lastRun?.occurrence == occurrence && lastRun?.isForgotten == false }
+
+    func hasSucceeded(_ occurrence: Int64) -> Bool {
+        if let account, account.occurrence == occurrence, account.outcome == .succeeded { return true }
+        return lastAttempt?.occurrence == occurrence && lastAttempt?.result == .succeeded
+    }
+
+    var isEmpty: Bool { account == nil && lastRun == nil && lastAttempt == nil }
 
     /// Whether the account knows of the last run. It does not if `runOnce` has run the job.
     var isAccountCurrent: Bool {

@@ -9,7 +9,9 @@ struct JobAuditor {
             case threw
             /// This process's body has returned after it was cancelled, and may have done all its work.
             case returnedAfterCancellation
-            /// The records show a failure, which may be either of those.
+            /// The same, during a graceful shutdown.
+            case returnedDuringShutdown
+            /// The records show a failure, which may be any of those.
             case failed
             /// No end was recorded.
             case unfinished
@@ -55,6 +57,7 @@ struct JobAuditor {
     /// Whether an occurrence has gone wrong, and none has succeeded since.
     private(set) var isFailing: Bool = false
     private let terms: JobTerms
+    private let started: Int64
     /// This process expects a run for each occurrence after this time.
     private var watched: Int64
     private var reportedRun: Int64?
@@ -69,6 +72,7 @@ struct JobAuditor {
 
     init(_ terms: JobTerms, at now: Int64) {
         self.terms = terms
+        started = now
         // A process that has yet to connect has no chance at an occurrence whose deadline is near.
         watched = terms.firstOpen(at: now + JobTerms.grace) - 1
         lastRead = now
@@ -95,6 +99,11 @@ struct JobAuditor {
         hold = Hold(time: since...end, holder: holder)
     }
 
+    /// Whether the job's previous schedule has had the run for this occurrence, before this process started.
+    func isCovered(_ occurrence: Int64, by records: JobRecords) -> Bool {
+        occurrence < started && terms.isCoveredByOtherSchedule(occurrence, in: records)
+    }
+
     func assess(_ records: JobRecords, at now: Int64, isLocked: Bool) -> JobAssessment {
         JobAssessment(records: records, terms: terms, watched: watched, now: now, isLocked: isLocked)
     }
@@ -105,6 +114,8 @@ struct JobAuditor {
     ///   - clockLead: how far this machine's clock is ahead of the server's. Other processes trust the account, so it
     ///     gets only what has happened by the server's clock, too.
     mutating func review(_ records: JobRecords, at now: Int64, isLocked: Bool, clockLead: Int64 = 0) -> Review {
+        let expected: Int64 = terms.timetable.instant(after: watched)
+        if isCovered(expected, by: records) { watched = expected }
         let assessment: JobAssessment = assess(records, at: now, isLocked: isLocked)
         let sharedTime: Int64 = min(now, now - clockLead + JobTerms.grace)
         let settlement: JobAccount? = assess(records, at: sharedTime, isLocked: isLocked).settlement

@@ -44,12 +44,17 @@ final class JobBookkeeper: Sendable {
         return records
     }
 
-    /// Reports what has gone wrong before, and returns the account of a run that is about to start.
-    func openingAccount(of occurrence: Int64, under lease: Lease) async throws(LockError) -> JobAccount {
+    /// Reports what has gone wrong before, and returns the account of a run that is about to start. The result is `nil` if
+    /// the previous schedule has had this run.
+    func openingAccount(of occurrence: Int64, under lease: Lease) async throws(LockError) -> JobAccount? {
         // The run has begun in time, even if its deadline has passed since.
         let start: Int64 = min(now, service.terms.deadline(of: occurrence) - 1)
         let records: JobRecords = try await review(at: start, under: lease).records
         if let account = records.account, service.terms.hasOtherSchedule(than: account) {
+            if auditor.withLock({ $0.isCovered(occurrence, by: records) }) {
+                reporter.skipped(occurrence, coveredBy: account)
+                return nil
+            }
             reporter.scheduleChanged(from: account, before: occurrence)
         }
         let isFailing: Bool = auditor.withLock { $0.isFailing }
@@ -65,6 +70,7 @@ final class JobBookkeeper: Sendable {
         case nil: return audit { $0.runEnded(occurrence, failure: nil, at: now) }.settlement
         case .threw(let error): return closingAccount(of: occurrence, after: .threw, error: error)
         case .returnedAfterCancellation: return closingAccount(of: occurrence, after: .returnedAfterCancellation)
+        case .returnedDuringShutdown: return closingAccount(of: occurrence, after: .returnedDuringShutdown)
         }
     }
 
@@ -72,8 +78,13 @@ final class JobBookkeeper: Sendable {
         -> JobAccount?
     {
         let review: JobAuditor.Review = audit(error: error) { $0.runEnded(occurrence, failure: kind, at: now) }
-        if review.settlement == nil, Task.isCancelled { reporter.cancelled(occurrence, hasReturned: error == nil) }
-        return review.settlement
+        if let settlement = review.settlement { return settlement }
+        if kind == .returnedDuringShutdown {
+            reporter.returnedDuringShutdown(occurrence)
+        } else if Task.isCancelled {
+            reporter.cancelled(occurrence, hasReturned: error == nil)
+        }
+        return nil
     }
 
     func lockWasHeld(by holder: String?, since start: Int64) {

@@ -78,16 +78,32 @@ struct JobReporter: Sendable {
         logger.error("\(text)", metadata: Self.metadata(occurrence))
     }
 
+    func returnedDuringShutdown(_ occurrence: Int64) {
+        logger.warning(
+            "A scheduled job has returned during a graceful shutdown, so it is due until its deadline",
+            metadata: Self.metadata(occurrence))
+    }
+
+    func skipped(_ occurrence: Int64, coveredBy account: JobAccount) {
+        logger.notice(
+            "A job's occurrence is skipped, because its previous schedule has just had a run",
+            metadata: metadata(occurrence, after: account))
+    }
+
     func scheduleChanged(from account: JobAccount, before occurrence: Int64) {
-        var metadata: Logger.Metadata = Self.metadata(occurrence)
-        metadata["schedule"] = "\(terms.timetable)"
-        metadata["previous_schedule"] = "\(account.schedule)"
-        metadata["previous_scheduled"] = Self.text(account.occurrence)
         logger.warning(
             """
             A job's schedule or the rules of its time zone have changed, so it may run twice. If this message repeats, \
             give each schedule its own name, and all processes the same `tzdata`
-            """, metadata: metadata)
+            """, metadata: metadata(occurrence, after: account))
+    }
+
+    private func metadata(_ occurrence: Int64, after account: JobAccount) -> Logger.Metadata {
+        var metadata: Logger.Metadata = Self.metadata(occurrence)
+        metadata["schedule"] = "\(terms.timetable)"
+        metadata["previous_schedule"] = "\(account.schedule)"
+        metadata["previous_scheduled"] = Self.text(account.occurrence)
+        return metadata
     }
 
     private func message(for kind: JobAuditor.Finding.Kind) -> String {
@@ -96,7 +112,9 @@ struct JobReporter: Sendable {
         case .threw: failure
         case .returnedAfterCancellation:
             "A scheduled job was cancelled, and is not repeated. Its body has returned, and \(check)"
-        case .failed: "\(failure). If the run was cancelled, it \(check)"
+        case .returnedDuringShutdown:
+            "A scheduled job has returned during a graceful shutdown, after its deadline. It \(check)"
+        case .failed: "\(failure). If the run was cancelled or shut down, it \(check)"
         case .unfinished:
             "A scheduled job has started, but no end was recorded. It may have succeeded, so check that before you repeat it"
         case .unrecorded: "\(message(for: .missed)). Its records are incomplete, and it \(check)"
@@ -120,7 +138,7 @@ struct JobReporter: Sendable {
     private static func holder(in kind: JobAuditor.Finding.Kind) -> String? {
         switch kind {
         case .blocked(let holder), .behindRun(let holder): holder
-        case .threw, .returnedAfterCancellation, .failed, .unfinished, .missed, .unrecorded, .unknown: nil
+        default: nil
         }
     }
 

@@ -18,8 +18,9 @@ final class JobRun {
 
     enum Failure {
         case threw(any Error)
-        /// The body may have done all its work, or may have returned early.
+        // In both cases, the body may have done all its work, or may have returned early.
         case returnedAfterCancellation
+        case returnedDuringShutdown
     }
 
     enum Outcome<Value> {
@@ -43,6 +44,8 @@ final class JobRun {
     var nextRun: Int64?
     /// Whether the body may run although the occurrence is recorded.
     var isRepetition: Bool = false
+    /// Whether a body that returns during a graceful shutdown counts as stopped early, because it can be repeated.
+    var isInterruptedByShutdown: Bool = false
     /// Whether a record was sent, and the body has not started. If its response was lost, perform this run again,
     /// because only its id can claim that record.
     private(set) var isRecordPending: Bool = false
@@ -121,13 +124,26 @@ final class JobRun {
     {
         var occurrence: Occurrence = occurrence
         occurrence.runID = recording ? id : nil
+        return try await retrying(under: lease) { [store, occurrence] () throws(LockError) in
+            try await store.verdict(on: occurrence)
+        }
+    }
+
+    /// Reads the job's records with the patience of the run's own requests.
+    nonisolated(nonsending) func records(under lease: Lease) async throws(LockError) -> JobRecords {
+        try await retrying(under: lease) { [store] () throws(LockError) in try await store.read() }
+    }
+
+    /// Retries while the lease lasts, for at most one ttl.
+    private nonisolated(nonsending) func retrying<Answer: Sendable>(
+        under lease: Lease, _ request: @Sendable () async throws(LockError) -> Answer
+    ) async throws(LockError) -> Answer {
         var generator = SystemRandomNumberGenerator()
         var failures: Int = 0
         var paused: Duration = .zero
-        // Retry while the lease lasts, for at most one ttl.
         while true {
             do {
-                return try await store.verdict(on: occurrence)
+                return try await request()
             } catch {
                 guard error.isTransient, lease.isValid, paused < store.times.ttl, !Task.isCancelled else { throw error }
             }
@@ -168,7 +184,10 @@ final class JobRun {
     }
 
     /// Why a body that has just returned may have stopped early.
-    private var interruption: Failure? { Task.isCancelled ? .returnedAfterCancellation : nil }
+    private var interruption: Failure? {
+        if Task.isCancelled { return .returnedAfterCancellation }
+        return isInterruptedByShutdown && Task.isShuttingDownGracefully ? .returnedDuringShutdown : nil
+    }
 
     /// The account comes first, so that no other process reports the failure again.
     private nonisolated(nonsending) func record(

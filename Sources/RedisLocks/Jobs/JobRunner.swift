@@ -78,7 +78,10 @@ final class JobRunner: JobCaller {
     // MARK: Under the lock
 
     nonisolated(nonsending) func admission(under lease: Lease) async throws(LockError) -> JobRun.Admission? {
-        let account: JobAccount = try await bookkeeper.openingAccount(of: machine.occurrence, under: lease)
+        guard let account = try await bookkeeper.openingAccount(of: machine.occurrence, under: lease) else {
+            machine.moveOn()
+            return nil
+        }
         return JobRun.Admission(guarantee: service.terms.guarantee, account: account)
     }
 
@@ -88,7 +91,7 @@ final class JobRunner: JobCaller {
         guard machine.reviewed(records) == .skip else { return }
         var skip = SkippedRun(
             name: loop.name, occurrence: occurrence, period: service.terms.timetable.period, wait: nil,
-            lastRun: records.lastRun, lastAttempt: records.lastAttempt)
+            records: records)
         if let account = records.account, account.occurrence == occurrence {
             skip.wasRunByOtherSchedule = service.terms.hasOtherSchedule(than: account)
         }

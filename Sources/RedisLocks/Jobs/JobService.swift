@@ -23,7 +23,8 @@ extension RedisLocks {
     /// If an occurrence does not succeed, some process logs an error, at the latest when the next run starts. See
     /// `docs/leaders-and-jobs.md#when-a-run-is-lost`.
     ///
-    /// An occurrence does not start while it is more than 5 s ahead of the server's clock.
+    /// An occurrence does not start while it is more than 5 s ahead of the server's clock. After a change of the
+    /// schedule, see `docs/leaders-and-jobs.md#changing-a-schedule`.
     ///
     /// - Parameters:
     ///   - name: the name of the job's lock and of its record. Give each schedule its own name.
@@ -32,8 +33,10 @@ extension RedisLocks {
     ///   - startingDeadline: how long after its time an occurrence may still start, from 1 s to 366 days. The deadline is
     ///     never after the next occurrence, and also ends the repetitions of ``RunGuarantee/untilDone``.
     ///   - ttl: how long the lock stays taken if this process crashes. If it is `nil`, ``Configuration/ttl`` applies.
-    ///   - maximumHold: the time after which a run is cancelled. If it is `nil`, ``Configuration/maximumHold`` applies.
-    ///   - body: the job, which gets its lease and its scheduled time. A graceful shutdown waits for it.
+    ///   - maximumHold: the time after which a run is cancelled. If it is `nil`, ``Configuration/maximumHold`` applies,
+    ///     which sets no limit by default.
+    ///   - body: the job, which gets its lease and its scheduled time. A graceful shutdown waits for it. With
+    ///     ``RunGuarantee/untilDone``, a body that returns during that shutdown leaves its run due.
     /// - Returns: the service, which you run in a `ServiceGroup` or a task.
     /// - Throws: ``LockError/Code/misconfigured`` if an argument is invalid, or the schedule's time zone cannot be read.
     public func jobService(
@@ -90,19 +93,21 @@ extension RedisLocks {
         /// Runs an occurrence that has failed or was missed, with the job's own body, `ttl` and `maximumHold`.
         ///
         /// The service need not be running in this process. The call waits for a run that is in progress, for as long as
-        /// that takes. A success of the last lost occurrence ends the alert in all processes. If several occurrences were
-        /// lost, repeat the oldest first.
+        /// that takes, or until a graceful shutdown. A success of the last lost occurrence ends the alert in all
+        /// processes. If several occurrences were lost, repeat the oldest first.
         ///
         /// Scheduled runs wait for the lock meanwhile, and are lost if their deadline passes.
         ///
         /// - Parameters:
         ///   - occurrence: the scheduled time in milliseconds since 1970, as the log names it.
-        ///   - force: whether to run the body even if a later run has started. Redis then knows nothing of this
-        ///     occurrence, so the body runs at each call, and no record changes.
+        ///   - force: whether to run the body even if Redis knows nothing of this occurrence, because the job has no record
+        ///     or a later run has started. After a later run, the body runs at each call, and no record changes.
         /// - Returns: ``RunOutcome/ran(_:)``, or ``RunOutcome/alreadyDone`` if the records show that the occurrence has succeeded.
-        /// - Throws: the body's error, or any error of `withLock`. It throws ``LockError/Code/misconfigured`` for a time in the
-        ///   future, for one that neither the schedule nor the records have, and without `force` if a later run has started. If the
-        ///   body has returned after a cancellation, the error is ``LockError/Code/cancelled`` or ``LockError/Code/leaseLost(_:)``.
+        /// - Throws: the body's error, any error of `withLock`, or a ``LockError`` with one of these codes:
+        ///   - ``LockError/Code/misconfigured`` for a time in the future, and for one that neither the schedule nor the
+        ///     records have. Without `force`, also if the job has no record, or a later run has started.
+        ///   - ``LockError/Code/cancelled`` if a graceful shutdown has ended the wait, or if the body has returned but may
+        ///     have stopped early. The message says which.
         @discardableResult
         public func repeatRun(occurrence: Int64, force: Bool = false) async throws -> RunOutcome<Void> {
             try await RunRepeater(self, occurrence: occurrence, purpose: .repetition(isForced: force)).run()
@@ -115,8 +120,9 @@ extension RedisLocks {
         /// - Parameter occurrence: the scheduled time in milliseconds since 1970, as the log names it.
         /// - Returns: ``RunOutcome/ran(_:)`` if the success is stored. The result is ``RunOutcome/alreadyDone``, and nothing changes,
         ///   if the occurrence has succeeded or a later run has started.
-        /// - Throws: ``LockError/Code/misconfigured`` for a time in the future, and for one that neither the schedule nor the
-        ///   records have. It also throws any error of `withLock`, and you can then call it again.
+        /// - Throws: ``LockError/Code/misconfigured`` if the job has no record, for a time in the future, and for one that
+        ///   neither the schedule nor the records have. It also throws any error of `withLock`, and ``LockError/Code/cancelled``
+        ///   at a graceful shutdown. You can then call it again.
         @discardableResult
         public func dismissRun(occurrence: Int64) async throws -> RunOutcome<Void> {
             try await RunRepeater(self, occurrence: occurrence, purpose: .dismissal).run()
@@ -127,7 +133,9 @@ extension RedisLocks {
             let occurrence = Occurrence(
                 name: store.name, instant: instant, period: period?.milliseconds ?? 86_400_000,
                 maximumLead: JobTerms.maximumLead.milliseconds, retention: store.retention)
-            return JobRun(occurrence, period: period, store: store, clock: loop.client.clock)
+            let run = JobRun(occurrence, period: period, store: store, clock: loop.client.clock)
+            run.isInterruptedByShutdown = terms.guarantee == .untilDone
+            return run
         }
     }
 }

@@ -51,7 +51,7 @@ struct JobStateMachine {
         if hasSucceeded || terms.guarantee == .atMostOnce { moveOn() }
     }
 
-    private mutating func moveOn() { plan(terms.timetable.instant(after: occurrence), at: occurrence) }
+    mutating func moveOn() { plan(terms.timetable.instant(after: occurrence), at: occurrence) }
 
     private mutating func plan(_ next: Int64, at now: Int64) {
         occurrence = next

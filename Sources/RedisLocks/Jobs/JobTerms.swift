@@ -34,6 +34,16 @@ struct JobTerms: Sendable {
         account.schedule != JobAccount.unknownSchedule && !hasSchedule(of: account)
     }
 
+    /// Whether a run for this occurrence would repeat the last run of another schedule, which is nearer to it than that
+    /// schedule's next run. `.untilDone` prefers a repetition to a loss.
+    func isCoveredByOtherSchedule(_ occurrence: Int64, in records: JobRecords) -> Bool {
+        guard guarantee == .atMostOnce, let account = records.account, hasOtherSchedule(than: account) else {
+            return false
+        }
+        guard records.isRecorded(account.occurrence), account.next > occurrence else { return false }
+        return occurrence - account.occurrence < account.next - occurrence
+    }
+
     /// The next occurrence differs if the account's writer has other rules for the time zone.
     func hasSchedule(of account: JobAccount) -> Bool {
         account.schedule == timetable.description && account.next == timetable.instant(after: account.occurrence)

@@ -16,8 +16,8 @@ final class RecentFailureGauge: Sendable {
     init(job name: String, of client: LockClient, memory: Duration = .seconds(300)) {
         gauge = LockMetrics.failedRecently(ofJob: name)
         self.memory = memory
-        // A client's own timers fire early at its shutdown, and the gauge must outlast that.
-        clock = client.engine.runtime.endsReactor ? .system : client.clock
+        // A real client's timers fire early at its shutdown, and the gauge must outlast that.
+        clock = client.clock.isVirtual ? client.clock : .system
     }
 
     /// `hasSeenLoss` also covers a loss that a success has already followed.

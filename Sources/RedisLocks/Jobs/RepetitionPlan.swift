@@ -6,6 +6,8 @@ struct RepetitionPlan {
         case succeeded
         /// The records are of that later occurrence, and show nothing of this one.
         case superseded(by: Int64)
+        /// The job has no record at all, so nothing shows whether the occurrence has run.
+        case unknownJob
         case inFuture
         case notScheduled
     }
@@ -14,11 +16,13 @@ struct RepetitionPlan {
     let records: JobRecords
     let terms: JobTerms
     let serverTime: Int64
+    var isForced: Bool = false
 
     var decision: Decision {
         guard occurrence <= serverTime else { return .inFuture }
         guard isScheduled || isNamed else { return .notScheduled }
-        if hasSucceeded { return .succeeded }
+        guard !records.isEmpty || isForced else { return .unknownJob }
+        if records.hasSucceeded(occurrence) { return .succeeded }
         let recorded: [Int64] = [records.lastRun?.occurrence, records.lastAttempt?.occurrence].compactMap(\.self)
         if let latest = recorded.max(), latest > occurrence { return .superseded(by: latest) }
         // If the record came after the body, a service whose clock is behind could repeat a call that was killed.
@@ -59,12 +63,5 @@ struct RepetitionPlan {
     /// The records may be those of an earlier schedule.
     private var isNamed: Bool {
         [records.lastRun?.occurrence, records.lastAttempt?.occurrence, records.account?.occurrence].contains(occurrence)
-    }
-
-    private var hasSucceeded: Bool {
-        if let account = records.account, account.occurrence == occurrence, account.outcome == .succeeded {
-            return true
-        }
-        return records.lastAttempt?.occurrence == occurrence && records.lastAttempt?.result == .succeeded
     }
 }

@@ -15,7 +15,8 @@ public struct RunAttempt: Sendable, Hashable {
         case unfinished
         /// The body returned without having been cancelled.
         case succeeded
-        /// The body threw an error or was cancelled.
+        /// The body threw an error or was cancelled. With ``RunGuarantee/untilDone``, it may also have returned during a
+        /// graceful shutdown.
         case failed
     }
 

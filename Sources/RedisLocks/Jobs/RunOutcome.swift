@@ -12,8 +12,9 @@ public enum RunGuarantee: Sendable, Hashable {
     case atMostOnce
     /// Another caller takes over after a run has failed, so the body must be idempotent.
     ///
-    /// The occurrence is recorded only when the body returns without having been cancelled. By default, the other
-    /// callers wait for the lock in the meantime. A `jobService` also tries again itself, but `runOnce` does not.
+    /// The occurrence is recorded only when the body returns, and not if that is after a cancellation or during a
+    /// graceful shutdown. By default, the other callers wait for the lock in the meantime. A `jobService` also tries
+    /// again itself, but `runOnce` does not.
     case untilDone
 }
 
@@ -24,6 +25,7 @@ public enum RunGuarantee: Sendable, Hashable {
 /// switch outcome {
 /// case .ran(let report): print(report)
 /// case .alreadyDone: print("This period's run is already recorded")
+/// case .alreadyAttempted(let attempt): print("This period's run has not succeeded:", attempt.result)
 /// case .runningElsewhere: print("The job's lock is taken")
 /// }
 /// ```
@@ -32,8 +34,14 @@ public enum RunOutcome<Result> {
     case ran(Result)
     /// The body did not run, because this occurrence or a later one is already recorded.
     ///
-    /// With ``RunGuarantee/atMostOnce``, the recorded run may have failed.
+    /// Nothing in the records shows that the run of this occurrence has failed.
     case alreadyDone
+    /// The body did not run, because this occurrence has had its one run under ``RunGuarantee/atMostOnce``, and that
+    /// run has recorded no success.
+    ///
+    /// The attempt's result is ``RunAttempt/Result/failed``, or ``RunAttempt/Result/unfinished`` if the run was cut off
+    /// and may have succeeded. Check its work, and call ``RedisLocks/RedisLocks/forgetLastRun(of:wait:)`` to repeat it.
+    case alreadyAttempted(RunAttempt)
     /// The body did not run, because someone else held the job's lock for the whole wait.
     ///
     /// That holder may be running an earlier occurrence. If every caller gets this outcome, the occurrence is skipped.

@@ -37,6 +37,7 @@ final class RunRepeater: JobCaller {
         let (lease, request) = try await acquire()
         let run: JobRun = service.makeRun(of: occurrence)
         run.isRepetition = true
+        if purpose == .dismissal { run.isInterruptedByShutdown = false }
         run.nextRun = service.terms.timetable.instant(after: client.clock.wallTime)
         let outcome: JobRun.Outcome<Void>
         do {
@@ -47,22 +48,24 @@ final class RunRepeater: JobCaller {
         if let writeError { throw writeError }
         switch outcome {
         case .ran(_, failure: nil): return .ran(())
-        case .ran: throw cancellation
+        case .ran(_, .returnedDuringShutdown): throw interruption("has ended during a graceful shutdown")
+        case .ran: throw interruption("was cancelled")
         case .skipped: return .alreadyDone
         // The plan has the time of the fastest node, but a majority must agree.
         case .tooEarly: throw futureRefusal
         }
     }
 
-    /// Waits for as long as somebody else has the lock, but not through a long outage.
+    /// Waits for as long as somebody else has the lock, but not through a long outage or a graceful shutdown.
     private nonisolated(nonsending) func acquire() async throws -> (Lease, LockRequest) {
         while true {
             let request: LockRequest = try service.lock.request(wait: .upTo(ServiceLoop.longestWait), hasBody: true)
             do {
-                return (try await client.acquire(request), request)
-            } catch {
-                guard error.code == .waitTimedOut else { throw error.asUntyped }
+                if let lease = try await Standby(client: client, request: request).acquire() { return (lease, request) }
+            } catch let error as LockError where error.code == .waitTimedOut {
+                continue
             }
+            throw interruption("has changed nothing, because a graceful shutdown has begun")
         }
     }
 
@@ -71,7 +74,9 @@ final class RunRepeater: JobCaller {
         let lead: Int64 = try await service.store.clockLead()
         // The lead is rounded up.
         let serverTime: Int64 = client.clock.wallTime - lead + 1
-        return RepetitionPlan(occurrence: occurrence, records: records, terms: service.terms, serverTime: serverTime)
+        return RepetitionPlan(
+            occurrence: occurrence, records: records, terms: service.terms, serverTime: serverTime,
+            isForced: purpose == .repetition(isForced: true))
     }
 
     private nonisolated(nonsending) func runBody(under lease: Lease) async throws {
@@ -120,6 +125,7 @@ final class RunRepeater: JobCaller {
         switch plan.decision {
         case .inFuture: throw futureRefusal
         case .notScheduled: throw refusal("is no time of its schedule (\(service.terms.timetable)). \(Self.advice)")
+        case .unknownJob: throw unknownJobRefusal
         case .superseded(let later) where purpose == .repetition(isForced: false):
             throw refusal(
                 "may have succeeded: Redis keeps only the last run, which is that of the later \(Self.describe(later)). "
@@ -135,8 +141,17 @@ final class RunRepeater: JobCaller {
 
     private var futureRefusal: LockError { refusal("is in the future by the server's clock. \(Self.advice)") }
 
-    private var cancellation: LockError {
-        let fact: String = "The call for the \(Self.describe(occurrence)) of \([name].quoted) was cancelled."
+    private var unknownJobRefusal: LockError {
+        let prefix: String =
+            client.prefix.isEmpty ? "no key prefix" : "the key prefix \(LockName.quoted("\(client.prefix)"))"
+        var message: String =
+            "Redis has no record of a job \([name].quoted) with \(prefix). Check the name, the prefix and the servers."
+        if purpose != .dismissal { message += " If they are right and the work is missing, pass `force: true`." }
+        return LockError(.misconfigured, message, names: [name])
+    }
+
+    private func interruption(_ reason: String) -> LockError {
+        let fact: String = "The call for the \(Self.describe(occurrence)) of \([name].quoted) \(reason)."
         return LockError(.cancelled, hasBodyReturned ? "\(fact) \(uncertainty)" : fact, names: [name])
     }
 

@@ -14,8 +14,8 @@ struct SkippedRun {
     let period: Duration?
     /// How long the caller waited in vain for the job's lock; `nil` if it got the lock.
     let wait: Duration?
-    let lastRun: LockStatus.Run?
-    let lastAttempt: RunAttempt?
+    /// `nil` if they could not be read.
+    let records: JobRecords?
     /// Whether the caller named the occurrence, as a repetition by hand does.
     var isNamedByCaller: Bool = false
     /// Whether the last attempt is unfinished, although its process no longer holds the lock.
@@ -26,17 +26,40 @@ struct SkippedRun {
     /// A caller that waits less may have lost the race to one that has not yet recorded its start.
     private static let timeToRecord: Duration = .seconds(1)
 
-    /// Whether the only explanation for the skip is an unfinished attempt, of this occurrence or an earlier one.
-    var seemsToBeRunning: Bool {
-        guard let lastAttempt, lastAttempt.occurrence <= occurrence else { return false }
-        return lastAttempt.result == .unfinished && !isDone
+    private var lastRun: LockStatus.Run? { records?.lastRun }
+    private var lastAttempt: RunAttempt? { records?.lastAttempt }
+
+    /// The attempt that may have the lock, of this occurrence or an earlier one.
+    var unfinishedAttempt: RunAttempt? {
+        guard let lastAttempt, lastAttempt.occurrence <= occurrence else { return nil }
+        return lastAttempt.result == .unfinished ? lastAttempt : nil
+    }
+
+    /// Whether this occurrence still needs a caller, because it is neither recorded nor running.
+    var isDue: Bool {
+        if isDone || isSuperseded { return false }
+        return unfinishedAttempt?.occurrence != occurrence || isAttemptCutOff
+    }
+
+    /// What to tell a caller of `runOnce` that has this guarantee.
+    func outcome<Result>(for guarantee: RunGuarantee) -> RunOutcome<Result> {
+        let hadLock: Bool = wait == nil
+        guard isDone, let lastAttempt, lastAttempt.occurrence == occurrence else {
+            return hadLock || isSuperseded ? .alreadyDone : .runningElsewhere
+        }
+        if records?.hasSucceeded(occurrence) == true { return .alreadyDone }
+        if lastAttempt.result == .failed { return .alreadyAttempted(lastAttempt) }
+        guard hadLock || isAttemptCutOff else { return .runningElsewhere }
+        // With `.untilDone`, only a success writes the record.
+        return guarantee == .untilDone ? .alreadyDone : .alreadyAttempted(lastAttempt)
     }
 
     private var isBehindEarlierRun: Bool {
-        wait != nil && seemsToBeRunning && !isAttemptCutOff && lastAttempt?.occurrence != occurrence
+        wait != nil && unfinishedAttempt != nil && lastAttempt?.occurrence != occurrence
     }
 
-    private var isDone: Bool { lastRun?.occurrence == occurrence && lastRun?.isForgotten == false }
+    private var isDone: Bool { records?.isRecorded(occurrence) == true }
+    private var isSuperseded: Bool { lastRun?.occurrence ?? occurrence > occurrence }
 
     /// Tells the operator, unless the skip is an ordinary duplicate.
     func report(to client: LockClient) {

@@ -84,6 +84,8 @@ package enum NodeReply: Sendable, Equatable {
     case extended
     /// RELEASE, and breaking a lock: how many keys were deleted.
     case released(Int64)
+    /// The key was not broken, because it has no expiry, unlike any lock.
+    case persistent
     /// What `inspect` saw. `remaining` in ms; `nil` for a key without expiry.
     indirect case inspected(Inspection)
     case pong

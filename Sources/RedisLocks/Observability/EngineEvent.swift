@@ -7,6 +7,8 @@ package enum EngineEvent: Sendable {
     case renewalFailed(names: [String], nodes: [NodeReport], times: Int)
     case leaseLost(names: [String], reason: LeaseLossReason)
     case leaseAbandoned(names: [String])
+    /// The holders have not released these names within the grace of a shutdown.
+    case leftToExpire(names: [String])
     /// The result of a release that nobody waited for.
     case released(_ names: [LockName], ReleaseResult, held: Duration)
     /// A node's clock jumped, or ours did.

@@ -42,7 +42,7 @@ struct FailoverObserver {
             return logger.warning("The failover guard grants no locks", metadata: metadata)
         }
         metadata["caveat"] = status.caveat.map { "\($0)" }
-        logger.log(
-            level: status.caveat == nil ? .info : .warning, "The failover guard grants locks", metadata: metadata)
+        // One replica is a set-up that people choose, and a healthy program logs no warning.
+        logger.log(level: status.caveat == nil ? .info : .notice, "The failover guard grants locks", metadata: metadata)
     }
 }

@@ -7,10 +7,13 @@ import Tracing
 /// the Reactor, for log handlers and metrics are the user's code.
 final class LockObserver: Sendable {
     let logger: Logger
+    /// For services and jobs, which also log what they do when all is well.
+    let serviceLogger: Logger
     private let metrics = LockMetrics()
     /// Whether a tracer is installed. It is checked only once, because tracing is set up when a process starts.
     let isTracing: Bool = !(InstrumentationSystem.tracer is NoOpTracer)
     private let events: AsyncStream<EngineEvent>.Continuation
+    private let reporter: Task<Void, Never>
 
     /// Events that are kept while the log handler is slow; older ones are dropped, but losses are counted all the same.
     private static let backlog = 1024
@@ -30,26 +33,25 @@ final class LockObserver: Sendable {
 
     private let droppedLosses = DroppedLosses()
 
-    init(logger: Logger, onLoginFailure: (@Sendable (String) -> Void)? = nil) {
+    init(logger given: Logger?) {
+        serviceLogger = given ?? Logger(label: "redis-locks")
+        var logger: Logger = serviceLogger
+        if given == nil { logger.logLevel = max(logger.logLevel, .warning) }
         self.logger = logger
         let (stream, continuation) = AsyncStream.makeStream(
             of: EngineEvent.self, bufferingPolicy: .bufferingNewest(Self.backlog))
         events = continuation
         // The task ends when the client calls `finish()`, and holds nothing that could keep the client alive. It is
         // detached so that it does not inherit the request context or the held locks of the client's creator.
-        Task.detached { [logger, metrics, droppedLosses] in
+        reporter = Task.detached { [logger, metrics, droppedLosses] in
             var failovers = FailoverObserver(logger: logger)
             for await event in stream {
                 if case .node(let node, let happening) = event { failovers.tell(happening, of: node) }
-                if case .node(_, .loginFailed(let reason)) = event { onLoginFailure?(reason) }
                 Self.tell(event, logger, metrics)
                 for (reason, count) in droppedLosses.take() { metrics.lost(reason).increment(by: count) }
             }
         }
     }
-
-    /// A service has no caller to throw to, so it logs even if the client does not.
-    var serviceLogger: Logger { logger.handler is SwiftLogNoOpLogHandler ? Logger(label: "redis-locks") : logger }
 
     func post(_ event: EngineEvent) {
         if case .dropped(.leaseLost(_, let reason)) = events.yield(event) { droppedLosses.add(reason) }
@@ -57,6 +59,16 @@ final class LockObserver: Sendable {
 
     func finish() {
         events.finish()
+    }
+
+    /// Call this after ``finish()``. It gives up on a log handler that is stuck, but not if the task is cancelled.
+    func waitUntilLogged(on clock: RuntimeClock) async {
+        let timeout: Task<Void, Never> = Task { try? await clock.sleep(for: .seconds(1)) }
+        Task { [reporter] in
+            await reporter.value
+            timeout.cancel()
+        }
+        await timeout.value
     }
 
     func log(_ level: Logger.Level, _ message: Logger.Message, _ metadata: Logger.Metadata) {
@@ -174,8 +186,14 @@ final class LockObserver: Sendable {
                 metadata: ["names": .array(names.map { .string($0) })])
         case .leaseLost(let names, let reason):
             metrics.lost(reason).increment()
+            // The program has asked for the shutdown, and is warned if a holder does not react.
+            logger.log(
+                level: reason == .shutdown ? .notice : .warning, "Lease lost",
+                metadata: ["names": .array(names.map { .string($0) }), "reason": "\(reason)"])
+        case .leftToExpire(let names):
             logger.warning(
-                "Lease lost", metadata: ["names": .array(names.map { .string($0) }), "reason": "\(reason)"])
+                "Locks are left to expire, because their holders have not released them within `shutdownGrace`",
+                metadata: ["names": .array(names.prefix(16).map { .string($0) }), "count": "\(names.count)"])
         case .replanted(let names, let node):
             metrics.replanted(at: node).increment()
             logger.info(

@@ -29,9 +29,6 @@ package struct KeyPrefix: Sendable, Equatable, CustomStringConvertible {
     /// Whether the prefix has a hash tag, which puts all keys into one slot.
     var hasTag: Bool { bytes.contains(UInt8(ascii: "{")) }
 
-    /// Some readers of environment files keep the comment after a value.
-    var seemsToHaveComment: Bool { !isEmpty && description.contains(#/\s(#|;|\/\/)|#\s/#) }
-
     /// The slot of all keys; `nil` without a hash tag.
     var slot: Int? { hasTag ? HashSlot.of(bytes) : nil }
 

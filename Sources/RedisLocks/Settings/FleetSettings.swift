@@ -22,6 +22,7 @@ public struct FleetSettings: Sendable {
             let text: String = String(SettingText.unquoted(values[key]))
             guard !text.isEmpty else { continue }
             do {
+                if key == .keyPrefix { try Self.refuseComment(inPrefix: values[key] ?? text) }
                 try set(key, to: text, positions: Set(1..<nodes + 1))
                 try configuration.check(nodes: nodes)
             } catch {
@@ -64,6 +65,16 @@ public struct FleetSettings: Sendable {
         case .unsafePauseOnly: throw Self.conflict(with: .unsafeFailoverPauseOnly)
         default: throw Self.conflict(with: .replicas)
         }
+    }
+
+    /// Every other setting fails to parse with a comment, but a prefix would work, and share no locks with the fleet.
+    private static func refuseComment(inPrefix value: String) throws(LockError) {
+        guard SettingText.hasComment(value) else { return }
+        throw LockError(
+            .misconfigured,
+            "\(LockName.quoted(value)) has the form of a value with a comment. Move the comment to a line of its own. If "
+                + "processes already run with this very prefix, read docs/operating/upgrading.md#adopting-a-key-prefix first."
+        )
     }
 
     private static func isOn(_ text: String) throws(LockError) -> Bool {

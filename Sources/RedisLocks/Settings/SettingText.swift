@@ -7,6 +7,11 @@ public enum SettingText {
         return urls.map { String($0.replacing(/^[,\s]+|[,\s]+$/, with: "")) }.filter { !$0.isEmpty }
     }
 
+    /// Some readers of environment files keep the comment after a value.
+    static func hasComment(_ value: String) -> Bool {
+        value.contains(#/\s(#|;|\/\/)|#\s|^(;|\/\/)\s|^\s*("[^"]*"|'[^']*')(#|;|\/\/)/#)
+    }
+
     /// Removes what an environment file may leave around a value: a byte order mark, white space and quotes.
     static func unquoted(_ value: String?) -> Substring {
         let text: Substring = (value ?? "").drop { $0 == "\u{FEFF}" }.trimmed

@@ -64,6 +64,8 @@ extension InMemoryRedis {
             .reply(inspect(name, isLone: tokens == .sequence, isDurable: isDurable, at: now))
         case .look(let name):
             .reply(look(at: name, at: now))
+        case .breakLock(let name) where remaining(name.bytes, at: now) == -1:
+            .reply(.persistent)
         case .breakLock(let name):
             .reply(.released(delete(name.bytes, at: now) ? 1 : 0))
         case .findTokens:

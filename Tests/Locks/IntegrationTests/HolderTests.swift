@@ -53,6 +53,7 @@ struct HolderTests {
                 list.locks.map(\.mode) == modes.map(\.1) + [.exclusive] && !list.isTruncated && list.failures.isEmpty)
             #expect(list.locks.map(\.holderNames) == modes.map { _ in [Self.name] } + [[]])
             #expect(list.locks.filter(\.isProbable).map(\.name) == ["job:x"])
+            #expect(list.locks.map(\.waiting) == modes.map { $0.0 == .exclusive ? nil : 0 } + [nil])
             let first = try await other.heldLocks(limit: 2)
             #expect(first.locks.map(\.name) == ["job:0", "job:1"] && first.isTruncated)
 

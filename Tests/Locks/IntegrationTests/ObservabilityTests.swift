@@ -285,6 +285,13 @@ struct ObservabilityTests {
         }
     }
 
+    @Test("Without a logger, the client logs only warnings and errors, and a service logs as swift-log does by default")
+    func defaultLogger() throws {
+        let observer = try RedisLocks(.node("redis://127.0.0.1:1")).client.observer
+        #expect(observer.logger.logLevel == .warning && !(observer.logger.handler is SwiftLogNoOpLogHandler))
+        #expect(observer.serviceLogger.logLevel == Logger(label: "any").logLevel)
+    }
+
     @Test("Every lost lease is counted, even if more are lost at once than the log can take")
     func burst() async throws {
         let metrics = Self.metrics

@@ -51,7 +51,7 @@ struct AdviceTests {
         }
     }
 
-    @Test("A skipped run whose record cannot be read says that, and the status then shows the run")
+    @Test("A skipped run reads its record again after a failure, and does not warn")
     func unreadableRecord() async throws {
         let warnings = Recorder<String>()
         try await withBed {
@@ -61,7 +61,7 @@ struct AdviceTests {
             bed.nodes[0].inject(.delayReply(.zero), into: [.inspect], times: 1)
             bed.nodes[0].inject(.loading, into: [.inspect], times: 2)
             try await bed.advanceUntilDone { _ = try await bed.locks.runOnce("job", occurrence: 1) { _ in } }
-            #expect(warnings.all.first?.contains("could not be read") == true)
+            #expect(warnings.all.isEmpty)
             let status = try await bed.locks.status(of: "job")
             #expect(status.lastRun?.occurrence == 1)
         }

@@ -62,7 +62,7 @@ struct FenceTests {
         try await LockTestBed.with { bed in
             let row = Row()
             var runs = 0
-            try await bed.locks.withFence("row") { token in
+            try await bed.locks.withFence("row", attempts: 3) { token in
                 runs += 1
                 if runs == 1 {
                     try await Task.detached {
@@ -100,7 +100,7 @@ struct FenceTests {
             let row = Row()
             try await bed.locks.withFence("row") { try row.add(1, under: $0 + 3_600_000_000) }
             var runs = 0
-            try await bed.locks.withFence("row") { token in
+            try await bed.locks.withFence("row", attempts: 3) { token in
                 runs += 1
                 try row.add(10, under: token)
             }
@@ -115,7 +115,7 @@ struct FenceTests {
             let payer = Row()
             var refusal: StaleFence?
             let error = await #expect(throws: StaleFence.self) {
-                try await bed.locks.withFence("payer") { outer in
+                try await bed.locks.withFence("payer", attempts: 3) { outer in
                     try payer.add(-5, under: outer)
                     try await bed.locks.withFence("payee", attempts: 1) { inner in
                         let stale = StaleFence(token: inner, seen: inner + 3_600_000_000)
@@ -134,7 +134,7 @@ struct FenceTests {
         try await LockTestBed.with { bed in
             let payer = Row()
             try await bed.locks.withFence("payer") { try payer.add(0, under: $0 + 3_600_000_000) }
-            try await bed.locks.withFence("payer") { outer in
+            try await bed.locks.withFence("payer", attempts: 3) { outer in
                 try await bed.locks.withFence("payee") { _ in try payer.add(-5, under: outer) }
             }
             #expect(payer.value == -5)
@@ -147,7 +147,7 @@ struct FenceTests {
             try await LockTestBed.with { second in
                 var tokens: [Int64] = []
                 await #expect(throws: StaleFence.self) {
-                    try await first.locks.withFence("payer") { outer in
+                    try await first.locks.withFence("payer", attempts: 3) { outer in
                         try await second.locks.withFence("payee", attempts: 1) { inner in
                             tokens += [outer, inner]
                             throw StaleFence(token: inner)

@@ -182,7 +182,7 @@ struct LeaseTests {
             await bed.advance(by: .seconds(1))
             #expect(await lease.lost() == .maximumHold)
             let error = #expect(throws: LockError.self) { try lease.checkValid() }
-            #expect(error?.message.contains("raise `Configuration.maximumHold`") == true)
+            #expect(error?.message.contains("raise the `maximumHold`") == true)
         }
     }
 

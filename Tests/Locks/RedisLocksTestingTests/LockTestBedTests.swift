@@ -105,6 +105,7 @@ struct LockTestBedTests {
             let new = try await other.acquire("a")
             #expect(old.isValid && new.isValid)
             #expect(new.fencingToken > old.fencingToken)
+            try await new.release()
             await other.shutdown()
             #expect(
                 try await bed.locks.acquireIfAvailable("b") != nil,

@@ -115,7 +115,11 @@ struct RestartPauseTests {
                     try await other.runOnce("job", occurrence: 2) { _ in 2 },
                 ]
             }
-            #expect(outcomes == [.alreadyDone, .ran(2)])
+            if case .alreadyAttempted(let attempt) = outcomes[0] {
+                #expect(attempt.result == .unfinished && outcomes[1] == .ran(2))
+            } else {
+                Issue.record("\(outcomes)")
+            }
         }
     }
 

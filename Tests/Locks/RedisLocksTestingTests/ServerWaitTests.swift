@@ -53,7 +53,7 @@ struct ServerWaitTests {
     }
 
     @Test(
-        "A job waits for a holder only briefly after a failure, and otherwise not at all", arguments: [false, true],
+        "A job that is due waits for another holder for the client's wait", arguments: [false, true],
         [1, 3])
     func holder(afterFailure: Bool, nodes: Int) async throws {
         var configuration = RedisLocks.Configuration()
@@ -63,7 +63,7 @@ struct ServerWaitTests {
             for node in bed.nodes where afterFailure { node.inject(.loading, into: [.acquire], times: 1) }
             let start = bed.now
             let outcome = try await bed.advanceUntilDone { try await bed.locks.runOnce("x", occurrence: 1) { _ in 1 } }
-            #expect(outcome == .runningElsewhere && bed.now - start == .seconds(afterFailure ? 2 : 0))
+            #expect(outcome == .runningElsewhere && bed.now - start == .seconds(afterFailure ? 32 : 30))
         }
     }
 

@@ -340,6 +340,10 @@ struct WaitingTests {
     func shutdown() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("a")
+            Task(executorPreference: bed.executor) {
+                _ = await lease.lost()
+                try? await lease.release()
+            }
             async let body = code { try await bed.locks.withLock("b") { _ in await waitForCancellation() } }
             async let waiter = code { try await bed.locks.acquire("a") }
             await bed.settle()

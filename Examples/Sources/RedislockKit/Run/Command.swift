@@ -52,7 +52,7 @@ package final class Command: Sendable {
 
     private struct State {
         var phase = Phase.starting(pending: [])
-        /// Children inherited from a shell that started this process with exec. They do not belong to the command.
+        /// The watchdog, and children inherited from a shell that started this process with exec.
         var strangers: Set<ProcessTree.Member> = []
         var requests = RequestsToEnd()
 
@@ -71,10 +71,12 @@ package final class Command: Sendable {
 
     private let line: CommandLineBytes
     private let variables: [String]
+    private let watchdog: Watchdog?
     private let state = OutlinedMutex(State())
 
     /// - Parameter variables: Entries of the form `NAME=value`, which override this process's environment.
-    package init(_ line: CommandLineBytes, variables: [String]) {
+    package init(_ line: CommandLineBytes, variables: [String], watchdog: Watchdog? = nil) {
+        self.watchdog = watchdog
         self.line = line
         self.variables = variables
     }
@@ -193,12 +195,16 @@ package final class Command: Sendable {
             let strangers = ProcessTree.now().descendants(of: getpid())
             state.withLock { $0.strangers = Set(strangers) }
         }
+        let watchdogError: Int32 = watchdog?.start() ?? 0
+        guard watchdogError == 0 else { return .failure(SpawnError(errno: watchdogError)) }
+        if let member = watchdog?.member { state.withLock { _ = $0.strangers.insert(member) } }
         // Read the clock before calling `remaining`, so that a pause in between makes the deadline earlier, not later.
         let now = cspawn_now()
         let latest = now + remaining().wholeMilliseconds * 1_000_000
         let error = withCStrings(line.words) { argv in
             withCStrings(variables.map { Array($0.utf8CString) }) { variables in
-                cspawn_start(argv, variables, latest, &pid)
+                guard var process = watchdog?.process else { return cspawn_start(argv, variables, latest, nil, &pid) }
+                return cspawn_start(argv, variables, latest, &process, &pid)
             }
         }
         guard error == 0 else { return .failure(SpawnError(errno: error)) }

@@ -34,7 +34,7 @@ package struct GracePeriod: Sendable {
         lease.isValid ? start + requested : min(start + requested, latestKill(after: lease.deadline))
     }
 
-    private func latestKill(after deadline: ContinuousClock.Instant) -> ContinuousClock.Instant {
+    func latestKill(after deadline: ContinuousClock.Instant) -> ContinuousClock.Instant {
         deadline + afterExpiry * (1 - driftFactor) - min(Self.killMargin, afterExpiry / 2)
     }
 }

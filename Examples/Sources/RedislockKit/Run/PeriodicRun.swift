@@ -37,10 +37,7 @@ package struct PeriodicRun: Sendable {
                 let verdict = Task { await success.stream.first { _ in true } }
                 guard await verdict.value == true else { throw CancellationError() }
             }
-            guard let sentence = conflict(outcome, key) else { return }
-            var failure = Failure(.notObtained, sentence)
-            if case .runningElsewhere = outcome { failure.lacksHolder = true }
-            answer(.failure(failure))
+            if let failure = failure(for: outcome, of: key) { answer(.failure(failure)) }
         } catch let error as LockError {
             if isGranted { loss.continuation.yield(error) } else { answer(.failure(Failure(error))) }
         } catch {
@@ -59,14 +56,28 @@ package struct PeriodicRun: Sendable {
         }
     }
 
-    private func conflict(_ outcome: RunOutcome<Void>, _ key: String) -> String? {
+    private func failure(for outcome: RunOutcome<Void>, of key: String) -> Failure? {
         switch (outcome, schedule) {
-        case (.ran, _): nil
-        case (.alreadyDone, .every): "\(key) has already run in the current --once-per period"
+        case (.ran, _): return nil
+        case (.alreadyDone, .every):
+            return Failure(.notObtained, "\(key) has already run in the current --once-per period")
         case (.alreadyDone, .occurrence(let instant)):
-            "\(key) has already run for --occurrence \(instant), or a later one"
+            return Failure(.notObtained, "\(key) has already run for --occurrence \(instant), or a later one")
+        case (.alreadyAttempted(let attempt), _):
+            let end: String =
+                attempt.result == .failed
+                ? "has failed or was interrupted" : "has recorded no end, and may have succeeded"
+            return Failure(
+                .alreadyAttempted,
+                "the run of \(key) for \(RunReport.describe(attempt.occurrence)) \(end); check its work, and use "
+                    + "redislock forget to repeat it")
         case (.runningElsewhere, _):
-            "the lock on \(key) was still held after a --wait of \(wait.forPeople), so the job may be running elsewhere"
+            var failure = Failure(
+                .notObtained,
+                "the lock on \(key) was still held after a --wait of \(wait.forPeople), so the job may be running elsewhere"
+            )
+            failure.lacksHolder = true
+            return failure
         }
     }
 }

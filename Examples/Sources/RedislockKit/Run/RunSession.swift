@@ -55,6 +55,7 @@ package final class RunSession: Sendable {
 
     private let request: Request
     private let logger: Logger
+    private let watchdog: Watchdog
     private var enclosing: EnclosingLocks { EnclosingLocks(keyPrefix: request.nodes.keyPrefix) }
     private let messages: AsyncStream<Message>
     private let inbox: AsyncStream<Message>.Continuation
@@ -62,6 +63,7 @@ package final class RunSession: Sendable {
     package init(_ request: Request, logger: Logger) {
         self.request = request
         self.logger = logger
+        watchdog = Watchdog(grace: request.grace)
         (messages, inbox) = AsyncStream.makeStream()
     }
 
@@ -93,8 +95,6 @@ package final class RunSession: Sendable {
         configuration.holderName = request.holderName
         configuration.waitsOutPauses = request.waitsOutPauses
         configuration.onPause = BackgroundLog.complain(ofPause:)
-        configuration.onLoginFailure = BackgroundLog.complain(ofLogin:)
-        configuration.onUnexplainedSkip = { BackgroundLog.complain($0) }
         return configuration
     }
 
@@ -124,7 +124,7 @@ package final class RunSession: Sendable {
                         if let warning = grace.warning { BackgroundLog.complain(warning) }
                         command = start(lease)
                         group.addTask { await self.watch(lease) }
-                        group.addTask { await self.logEvents(of: lease) }
+                        group.addTask { await self.followEvents(of: lease) }
                     case .send(let signal):
                         logger.info("Sending a signal to the command.", metadata: ["signal": "\(signal)"])
                         command?.send(signal)
@@ -149,6 +149,7 @@ package final class RunSession: Sendable {
                         group.cancelAll()
                         return (failure.status, failure.sentence + (await holders(in: locks)))
                     case .finish(let outcome):
+                        watchdog.dismiss()
                         var isKept = false
                         if case .ended = outcome, !machine.isToldToEnd, let lease = grant?.lease {
                             isKept = await linger(with: lease, until: acquiredAt + request.minimumHold)
@@ -156,18 +157,15 @@ package final class RunSession: Sendable {
                         let loss = grant?.lease.loss
                         // A command that was asked to end may exit with 0 without having finished its work.
                         let isDone = outcome == .ended(.exited(0)) && !machine.isToldToEnd
-                        if outcome == .ended(.exited(0)), !isDone, request.mode.isUntilDone {
-                            BackgroundLog.complain(
-                                "the run of \(request.key) is still due, because a signal asked the command to end; "
-                                    + "let the command exit with an error then, so that your scheduler repeats it")
-                        }
                         let notReleased = await release(grant, isDone: isDone)
                         group.cancelAll()
                         // Losing the lease after the command has finished, as at the maximum hold, is not an error.
                         let result = report(
                             outcome, isKept && notReleased?.code.leaseLossReason != nil ? nil : notReleased, loss: loss)
                         if result.status == .leaseLost { terminal?.restore() }
-                        return result
+                        guard result.status == .success, request.mode.isUntilDone, let signal = machine.endingSignal
+                        else { return result }
+                        return stillDue(after: signal)
                     }
                 }
             }
@@ -196,7 +194,8 @@ package final class RunSession: Sendable {
 
     private func start(_ lease: Lease) -> Command {
         let held = enclosing.variable(adding: request.key, holderName: request.holderName ?? "", share: request.share)
-        let command = Command(request.command, variables: Self.variables(for: lease) + [held])
+        watchdog.kill(noLaterThan: grace.latestKill(after: lease.deadline))
+        let command = Command(request.command, variables: Self.variables(for: lease) + [held], watchdog: watchdog)
         command.start(
             remaining: { lease.remaining },
             onEnd: { [inbox, logger] end in
@@ -243,15 +242,16 @@ package final class RunSession: Sendable {
         return names.isEmpty ? "" : " (held by \(Printable.summary(of: names)))"
     }
 
-    private func logEvents(of lease: Lease) async {
+    private func followEvents(of lease: Lease) async {
         for await event in lease.events {
             switch event {
             case .renewed:
+                watchdog.kill(noLaterThan: grace.latestKill(after: lease.deadline))
                 logger.info("Renewed the lease.", metadata: ["remaining": "\(lease.remaining.forPeople)"])
             case .atRisk(let remaining):
                 logger.warning("The lease was not renewed in time.", metadata: ["remaining": "\(remaining.forPeople)"])
             case .lost(let reason):
-                logger.error("The lease is lost.", metadata: ["reason": "\(reason)"])
+                logger.info("The lease is lost.", metadata: ["reason": "\(reason)"])
             }
         }
     }
@@ -288,6 +288,14 @@ package final class RunSession: Sendable {
         } catch {
             return error
         }
+    }
+
+    /// A scheduler repeats a job only if its status is not 0. The signal is not raised, because the command has handled it.
+    private func stillDue(after signal: Int32) -> (status: ExitStatus, sentence: String?) {
+        (
+            ExitStatus(code: 128 + signal),
+            "the run of \(request.key) is still due, because signal \(signal) asked the command to end before it exited with 0"
+        )
     }
 
     private func report(

@@ -1,10 +1,10 @@
+import RedisLocks
+
 #if canImport(Darwin)
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
 #endif
-
-import RedisLocks
 
 /// What `redislock run` does, as decisions only: the shell around it acquires, starts, signals and waits.
 package struct Supervision {
@@ -65,7 +65,8 @@ package struct Supervision {
     private var state = State.acquiring
     /// Whether a signal came that asks for the end. From then on nothing that the command has started outlives it, and
     /// the lock is not kept for longer than that takes.
-    package private(set) var isToldToEnd = false
+    package var isToldToEnd: Bool { endingSignal != nil }
+    private(set) var endingSignal: Int32?
 
     package init() {}
 
@@ -87,7 +88,7 @@ package struct Supervision {
             return finish(.interrupted(signal))
 
         case (.running, .signal(let signal, let fromTerminal)), (.stopping, .signal(let signal, let fromTerminal)):
-            if Self.asksForEnd(signal) { isToldToEnd = true }
+            if Self.asksForEnd(signal) { endingSignal = signal }
             // The terminal has sent it to the command already, if that is in our process group.
             return fromTerminal ? [.noteKeyPress(signal)] : [.send(signal)]
         case (.running, .leaseLost(let reason)):
@@ -111,7 +112,7 @@ package struct Supervision {
             state = .clearing(.leaseLost(reason, end))
             return [.askOthers(isHeld: false)]
         case (.clearing, .signal(let signal, _)):
-            if Self.asksForEnd(signal) { isToldToEnd = true }
+            if Self.asksForEnd(signal) { endingSignal = signal }
             return []
         case (.clearing(let outcome), .noneLeft):
             return finish(outcome)

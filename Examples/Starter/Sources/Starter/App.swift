@@ -1,4 +1,3 @@
-import Configuration
 import Foundation
 import Hummingbird
 import Logging
@@ -19,22 +18,15 @@ struct App {
         }
     }
 
-    static func makeLocks(logger: Logger) async throws -> RedisLocks {
-        // An empty variable would hide the value of a later provider.
-        let variables = ProcessInfo.processInfo.environment.filter { !$0.value.allSatisfy(" \t\r\"'".contains) }
-        var providers: [any ConfigProvider] = [EnvironmentVariablesProvider(environmentVariables: variables)]
-        // Many hosting platforms set REDIS_URL. Prefer REDISLOCK_NODES, which redislock reads, too.
-        if let url = variables["REDIS_URL"] {
-            providers.append(EnvironmentVariablesProvider(environmentVariables: ["REDISLOCK_NODES": url]))
-        }
-        let settings = try await RedisLocks.Settings(reader: ConfigReader(providers: providers))
+    static func makeLocks(logger: Logger) throws -> RedisLocks {
+        let settings = try RedisLocks.Settings(environment: ProcessInfo.processInfo.environment)
         return try RedisLocks(settings.nodes, configuration: settings.configuration, logger: logger)
     }
 
     static func serve(_ environment: Environment, logger: Logger) async throws {
         let store = try PostgreSQLReservationStore(url: environment.require("DATABASE_URL"))
         try await store.migrate()
-        let shop = try await Shop(
+        let shop = try Shop(
             locks: makeLocks(logger: logger),
             reservations: ReservationService(store: store, logger: logger),
             documents: Documents(path: environment.get("DOCUMENTS_PATH") ?? "starter.sqlite"))

@@ -17,7 +17,7 @@ struct Shop: Sendable {
 
     /// Reads from one database and writes to another. The fence keeps an older report from overwriting a newer one.
     func updateReport() async throws -> String {
-        try await locks.withFence("report") { token in
+        try await locks.withFence("report", attempts: 3) { token in
             let sold = try await reservations.allBuckets(of: Self.ticket.item).first?.sold ?? 0
             let report = "Tickets sold: \(sold)"
             try await documents.save(report, as: "report", token: token)

@@ -4,6 +4,9 @@ import Synchronization
 
 /// Decides the requests of one partition while this process holds the partition's lock.
 struct PartitionOwner {
+    /// After this time, another process gets a chance to own the partition.
+    private static let longestTurn: Duration = .seconds(1800)
+
     private let partition: Int
     private let line: WaitingLine
     private var store: any QueueingReservationStore { line.store }
@@ -44,10 +47,10 @@ struct PartitionOwner {
     private func own(_ lease: Lease) async throws {
         let size = BatchSize(maximum: line.configuration.maximumBatch, time: line.configuration.batchTime)
         // Release the lease cleanly before the lock client ends it at `maximumHold`.
-        let end = line.locks.maximumHold.map { ContinuousClock.now + $0 / 2 }
+        let turn: Duration = min(Self.longestTurn, line.locks.maximumHold.map { $0 / 2 } ?? Self.longestTurn)
         // Presence is recorded in the queue whichever process owns the partition, so the time before this ownership
         // counts too. That matters because an ownership may be shorter than `silence`.
-        var ownership = Ownership(lease, size: size, listeningSince: line.presentSince(), until: end)
+        var ownership = Ownership(lease, size: size, listeningSince: line.presentSince(), until: .now + turn)
         let result: Result<Void, any Error>
         do {
             try await decide(&ownership)
@@ -82,8 +85,8 @@ struct PartitionOwner {
         let lease: Lease
         var token: Int64 { lease.fencingToken }
         /// When to release the lock. Any process, including this one, may then acquire it.
-        private let end: ContinuousClock.Instant?
-        var isOver: Bool { end.map { $0 <= .now } ?? false }
+        private let end: ContinuousClock.Instant
+        var isOver: Bool { end <= .now }
         var position = QueuePosition.start
         var served: Int64 = 0
         /// How many requests to take at once.
@@ -102,7 +105,7 @@ struct PartitionOwner {
 
         init(
             _ lease: Lease, size: BatchSize, listeningSince: ContinuousClock.Instant,
-            until end: ContinuousClock.Instant?
+            until end: ContinuousClock.Instant
         ) {
             self.lease = lease
             self.end = end

@@ -101,4 +101,20 @@ struct ClusterChangeTests {
             }
         }
     }
+
+    @Test("A release during the grace of a shutdown reaches the master that has just taken over")
+    func releaseAtShutdown() async throws {
+        try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
+            let configuration = RedisLocks.Configuration.unguarded.with { $0.shutdownGrace = .seconds(200) }
+            let locks = try RedisLocks(.cluster(cluster.url), configuration: configuration)
+            let lease = try await locks.acquire("job", wait: .patient)
+            async let stopped: Void = locks.shutdown()
+            _ = await lease.lost()
+            try await cluster.failOver(to: cluster.replicas(of: cluster.master(of: "job"))[0])
+            try #require(try cluster.isHeld("job"))
+            try? await lease.release()
+            await stopped
+            #expect(try !cluster.isHeld("job"))
+        }
+    }
 }

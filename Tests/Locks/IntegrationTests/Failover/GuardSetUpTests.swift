@@ -74,14 +74,14 @@ struct GuardSetUpTests {
         }
     }
 
-    @Test("A single replica causes a warning, and while it is down, held leases expire and no lock is granted")
+    @Test("A single replica causes a notice, and while it is down, held leases expire and no lock is granted")
     func oneReplicaInRealTime() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
             let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(8))
             try await RedisLocks.with(.node(group.url), configuration: configuration) { locks in
                 try await locks.initialize()
-                let warning = try await entry("The failover guard grants locks", of: group.url, configuration)
-                #expect(warning.level == .warning && "\(warning.metadata)".contains("has one replica"))
+                let notice = try await entry("The failover guard grants locks", of: group.url, configuration)
+                #expect(notice.level == .notice && "\(notice.metadata)".contains("has one replica"))
                 let lease = try await locks.acquire("job", wait: .patient)
                 try group.replicas[0].kill()
                 #expect(await lease.lost() == .expired)

@@ -77,7 +77,7 @@ enum GuideRecipes: RecipeContext {
         },
         Recipe("withFence", fence: .writes) {
             // begin: docs/fencing.md
-            try await locks.withFence("account:7") { token in
+            try await locks.withFence("account:7", attempts: 3) { token in
                 let changed = try await accounts.withdraw(5, from: 7, fence: token)
                 if changed == 1 { return }
                 guard let fence = try await accounts.fence(of: 7) else { throw NoSuchAccount() }
@@ -87,7 +87,7 @@ enum GuideRecipes: RecipeContext {
         },
         Recipe("transfer", fence: .writes) {
             // begin: docs/fencing.md
-            try await locks.withFence(["account:7", "account:8"]) { token in
+            try await locks.withFence(["account:7", "account:8"], attempts: 3) { token in
                 try await accounts.transfer(5, from: 7, to: 8, fence: token)
             }
             // end
@@ -148,6 +148,7 @@ enum GuideRecipes: RecipeContext {
             switch outcome {
             case .ran: print("The run has succeeded")
             case .alreadyDone: print(hasSucceeded ? "It had succeeded before" : "A later run has started")
+            case .alreadyAttempted: print("Another repetition has just failed")
             case .runningElsewhere: print("The lock is held, so try again later")
             }
         },

@@ -38,7 +38,7 @@ struct LockRecipeTests {
 
     @Test("Each copy of a recipe has the same code as its page")
     func copies() throws {
-        #expect(try RecipeCopies.expectCurrent(in: "LockRecipes.swift") == 7)
+        #expect(try RecipeCopies.expectCurrent(in: "LockRecipes.swift") == 8)
     }
 
     @Test("A webhook whose handler has thrown is handled once, by one of two retries")
@@ -54,15 +54,40 @@ struct LockRecipeTests {
         }
     }
 
-    @Test("900 requests share one rebuild and do not queue for the lock, although the first is cancelled")
+    @Test("A worker that is cancelled at a graceful shutdown lets the group's job finish")
+    func cancelledWorker() async throws {
+        try await withFleet { fleet async throws in
+            let job = try fleet[0].jobService("job", schedule: .every(.seconds(3600))) { _, _ in
+                try await world.perform("job")
+            }
+            for step in ["job", "import"] { world.hold(step) }
+            let group = ServiceGroup(services: [fleet[0], job, Importer()], logger: process(fleet[0]).logger)
+            async let stopped: Void = Importer.$process.withValue(process(fleet[0])) { try await group.run() }
+            for step in ["job", "import"] { await world.waitUntilBegun(step) }
+            await group.triggerGracefulShutdown()
+            try await fleet[1].withLock("import", wait: .patient) { _ in }
+            world.resume("job")
+            try await stopped
+            #expect(world.count("job") >= 1 && world.count("import") == 0)
+        }
+    }
+
+    @Test("A request fails while Redis is down. Then 900 share one rebuild, although the first is cancelled")
     func cache() async throws {
         try await withFleet { fleet async throws in
+            try await LockTestBed.with { bed in
+                bed.nodes[0].pause()
+                let error = try await bed.advanceUntilDone {
+                    await #expect(throws: LockError.self) { try await Prices(locks: bed.locks).value() }
+                }
+                #expect(error?.code == .quorumUnreachable && error?.message.contains(" 2 s") == true, "\(error as Any)")
+            }
             let caches = fleet.map(Prices.init)
             pricesWorld.hold("compute")
             let first = Task { try await caches[0].value() }
             await pricesWorld.waitUntilBegun("compute")
             let requests = (1..<900).map { number in Task { try await caches[number % 3].value() } }
-            await pricesWorld.waitUntilBegun("get", times: 901)
+            await pricesWorld.waitUntilBegun("get", times: 902)
             first.cancel()
             pricesWorld.resume("compute")
             for request in requests { #expect(try await request.value == "prices") }
@@ -116,6 +141,24 @@ struct LockRecipeTests {
             try await stopped
             #expect(world.count("export") == 2)
             #expect(try await process(fleet[1]).startExport() == 202)
+            try await fleet[2].withLock("export", wait: .patient) { _ in }
+            #expect(world.done("export") == ["export 0", "export 1", "export 2"])
+        }
+    }
+
+    @Test("An export that was paused cannot commit the step that the next holder has read")
+    func pausedExport() async throws {
+        try await withFleet { fleet async throws in
+            world.hold("export 0")
+            #expect(try await process(fleet[0]).startExport() == 202)
+            await world.waitUntilBegun("export 0")
+            try await fleet[2].breakLock("export")
+            world.hold("read step")
+            #expect(try await process(fleet[1]).startExport() == 202)
+            await world.waitUntilBegun("read step", times: 2)
+            world.resume("export 0")
+            await world.waitUntilEnded("export 0")
+            world.resume("read step")
             try await fleet[2].withLock("export", wait: .patient) { _ in }
             #expect(world.done("export") == ["export 0", "export 1", "export 2"])
         }

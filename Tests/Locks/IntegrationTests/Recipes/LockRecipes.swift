@@ -1,6 +1,7 @@
 import Logging
 import RedisLocks
 import RedisLocksTesting
+import ServiceLifecycle
 
 /// Copies of the recipes for locks, as one process runs them.
 struct LockRecipes: Sendable {
@@ -48,10 +49,10 @@ struct LockRecipes: Sendable {
 
     // begin: docs/recipes/locks.md
     func startExport() async throws -> Int {
-        let lock = locks.lock("export", maximumHold: .seconds(6 * 3600))
-        guard let lease = try await lock.acquireIfAvailable() else { return 409 }
+        guard let lease = try await locks.acquireIfAvailable("export") else { return 409 }
         Task.detached {
             do {
+                try await db.claimExport(fence: lease.fencingToken)  // Writes the token to the fence.
                 while let step = try await db.nextExportStep() {
                     try lease.checkValid()
                     try await export(step, fence: lease.fencingToken)  // Also records that the step is done.
@@ -88,7 +89,9 @@ struct LockRecipes: Sendable {
     }
 
     private func process(_ id: String) async throws { try await world.perform("process \(id)") }
-    private func export(_ step: Int, fence: Int64) async throws { try await world.perform("export \(step)") }
+    private func export(_ step: Int, fence: Int64) async throws {
+        try await world.perform("export \(step)", fence: fence)
+    }
     private func save(fence: Int64) async throws { try await world.perform("save") }
 }
 
@@ -112,7 +115,7 @@ struct CompetitionRecipe: Sendable {
     private func save(fence: Int64) async throws { try await store.save(fence: fence) }
 }
 
-/// All processes of the one test that uses `Prices` share this.
+/// All processes of the one test that fills the cache share this.
 let pricesWorld = RecipeWorld()
 private var cache: RecipeWorld { pricesWorld }
 
@@ -123,21 +126,24 @@ private func computePrices() async throws -> String {
 
 // begin: docs/recipes/locks.md
 actor Prices {
-    private let locks: RedisLocks
+    private let lock: RedisLocks.NamedLock
     private var rebuild: Task<String, any Error>?
 
-    init(locks: RedisLocks) { self.locks = locks }
+    init(locks: RedisLocks) { lock = locks.lock("cache:prices", maximumHold: .seconds(120)) }
 
     func value() async throws -> String {
         if let value = try await cache.get("prices") { return value }
         if let rebuild { return try await rebuild.value }
-        let task = Task.detached { [locks] in
-            // Wait for longer than a rebuild takes.
-            try await locks.withLock("cache:prices", wait: .seconds(120)) { _ in
-                if let value = try await cache.get("prices") { return value }
-                let value = try await computePrices()
-                try await cache.set("prices", to: value)
-                return value
+        let task = Task.detached { [lock] in
+            while true {
+                // Each short wait returns nil while another process rebuilds, and throws if Redis is down.
+                let value = try await lock.withLockIfAvailable(wait: .seconds(2)) { _ in
+                    if let value = try await cache.get("prices") { return value }
+                    let value = try await computePrices()
+                    try await cache.set("prices", to: value)
+                    return value
+                }
+                if let value { return value }
             }
         }
         rebuild = task
@@ -146,3 +152,29 @@ actor Prices {
     }
 }
 // end
+
+// begin: docs/deploying.md
+struct Importer: Service {
+    func run() async throws {
+        do {
+            try await cancelWhenGracefulShutdown {
+                while true {
+                    try await locks.withLock("import") { lease in try await save(fence: lease.fencingToken) }
+                    try await Task.sleep(for: .seconds(60))
+                }
+            }
+        } catch  where Task.isShuttingDownGracefully {
+            logger.info("The import was stopped: \(error)")
+        }
+    }
+}
+// end
+
+extension Importer {
+    @TaskLocal static var process: LockRecipes?
+
+    private var locks: RedisLocks { Self.process.unsafelyUnwrapped.locks }
+    private var logger: Logger { Self.process.unsafelyUnwrapped.logger }
+
+    private func save(fence: Int64) async throws { try await Self.process?.world.perform("import") }
+}

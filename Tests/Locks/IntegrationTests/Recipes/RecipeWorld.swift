@@ -1,3 +1,4 @@
+import RedisLocks
 import RedisLocksTesting
 import Synchronization
 
@@ -12,12 +13,14 @@ final class RecipeWorld: Sendable {
 
     private struct State {
         var begun: [String] = []
+        var ended: [String] = []
         var done: [String] = []
         var failing: Set<String> = []
         var held: Set<String> = []
         var token = Token(access: "0", isExpired: true)
         var messages: [String] = []
         var isPaused = false
+        var fence = Fence()
     }
 
     private let state = Mutex(State())
@@ -35,13 +38,19 @@ final class RecipeWorld: Sendable {
         await changes.wait { self.state.withLock { $0.begun.count { $0 == step } >= times } }
     }
 
+    func waitUntilEnded(_ step: String) async { await changes.wait { self.state.withLock { $0.ended.contains(step) } } }
+
     /// Like a real request, a step fails if its task is cancelled.
-    func perform(_ step: String) async throws {
+    func perform(_ step: String, fence: Int64? = nil) async throws {
         change { $0.begun.append(step) }
         await changes.wait { self.state.withLock { !$0.held.contains(step) } }
         try Task.checkCancellation()
         if change({ $0.failing.remove(step) }) != nil { throw Trouble() }
-        change { $0.done.append(step) }
+        defer { change { $0.ended.append(step) } }
+        try state.withLock {
+            if let fence { try $0.fence.admit(fence) }
+            $0.done.append(step)
+        }
     }
 
     @discardableResult
@@ -54,11 +63,17 @@ final class RecipeWorld: Sendable {
 
     func isDone(_ id: String) async throws -> Bool { count("mark \(id)") > 0 }
     func markDone(_ id: String) async throws { try await perform("mark \(id)") }
-    func nextExportStep() async throws -> Int? { [0, 1, 2].first { count("export \($0)") == 0 } }
+    func claimExport(fence: Int64) async throws { try await perform("claim", fence: fence) }
     func remove(_ message: String) async throws { try await perform("remove \(message)") }
     func isPaused(_ job: String) async throws -> Bool { state.withLock { $0.isPaused } }
     func oauthToken() async throws -> Token { state.withLock { $0.token } }
     func set(_ key: String, to value: String) async throws { try await perform("set") }
+
+    func nextExportStep() async throws -> Int? {
+        let step = [0, 1, 2].first { count("export \($0)") == 0 }
+        try await perform("read step")
+        return step
+    }
 
     func nextMessage(of customer: String) async throws -> String? {
         let next = "\(count("remove") + 1)"

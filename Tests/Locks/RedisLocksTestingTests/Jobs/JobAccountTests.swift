@@ -314,10 +314,10 @@ struct JobAccountTests {
     }
 
     @Test(
-        "A later time, or a zone with other rules, runs again with a warning, and an equal schedule does neither",
+        "A later time, or another zone, runs with a warning if that time is still to come, and an equal schedule does neither",
         arguments: [
-            (RedisLocks.JobSchedule.daily(hour: 0, minute: 30, in: "UTC"), [0, 30]),
-            (.daily(hour: 6, in: "Asia/Kolkata"), [0, 30]), (.daily(hour: 0, in: "UTC"), [0]),
+            (RedisLocks.JobSchedule.daily(hour: 0, minute: 50, in: "UTC"), [0, 50]),
+            (.daily(hour: 7, in: "Asia/Kolkata"), [0, 90]), (.daily(hour: 0, in: "UTC"), [0]),
         ])
     func changedSchedule(schedule: RedisLocks.JobSchedule, started: [Int]) async throws {
         try await ServiceBed.with { bed, test in

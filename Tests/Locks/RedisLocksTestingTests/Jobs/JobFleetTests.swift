@@ -1,5 +1,6 @@
 import RedisLocks
 import RedisLocksTesting
+import ServiceLifecycle
 import Synchronization
 import TestSupport
 import Testing
@@ -73,6 +74,7 @@ struct JobFleetTests {
                 #expect(Set(0..<minute).subtracting(accounted) == [], "at minute \(minute)")
                 try await test.work(for: history.choose([1, 1, 1, 15, 15, 50, 110, 1000]))
                 if history.choose([true, false, false, false]) { throw ServiceBed.Trouble() }
+                if guarantee == .untilDone, Task.isShuttingDownGracefully { return }
                 history.succeeded.withLock { _ = $0.insert(minute) }
             }
             return [job]

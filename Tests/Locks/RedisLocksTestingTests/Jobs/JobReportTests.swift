@@ -1,4 +1,6 @@
 import Foundation
+import Metrics
+import MetricsTestKit
 import RedisLocks
 import RedisLocksTesting
 import Testing
@@ -101,6 +103,23 @@ struct JobReportTests {
             #expect(only.failedRecently == 1)
             await bed.advance(by: .seconds(10))
             #expect(only.failedRecently == 0)
+        }
+    }
+
+    @Test("With the test bed's own client, a loss is forgotten by the bed's clock")
+    func ownClient() async throws {
+        try await ServiceBed.with { bed, test in
+            let metrics = TestMetrics()
+            let job = try bed.locks.jobService("job", schedule: .every(.seconds(600))) { _, _ in
+                throw ServiceBed.Trouble()
+            }
+            let service = withMetricsFactory(metrics) { Task(executorPreference: bed.executor) { try await job.run() } }
+            await bed.advance(by: .seconds(10))
+            service.cancel()
+            let gauge = try metrics.expectGauge("redis_locks_job_failed_recently", [("service", "job")])
+            #expect(gauge.lastValue == 1)
+            await bed.advance(by: .seconds(330))
+            #expect(gauge.lastValue == 0)
         }
     }
 

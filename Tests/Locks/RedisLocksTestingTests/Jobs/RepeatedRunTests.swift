@@ -158,7 +158,7 @@ struct RepeatedRunTests {
             bed.nodes[0].stepClock(by: .seconds(86_400))
             let job = try job(test, guarantee)
             let error = await #expect(throws: LockError.self) {
-                try await bed.advanceUntilDone { try await job.repeatRun(occurrence: minute(120)) }
+                try await bed.advanceUntilDone { try await job.repeatRun(occurrence: minute(120), force: true) }
             }
             #expect(error?.message.contains("future") == true && test.started == [], "\(error)")
             #expect(try await bed.locks.status(of: "job").lastRun == nil)
@@ -211,7 +211,7 @@ struct RepeatedRunTests {
             await bed.advance(by: .seconds(delay))
             let caller = try ServiceProcess(test) { locks in
                 let job = try job(test, on: locks, guarantee) { try await test.work(for: 60) }
-                return [Call { try await job.repeatRun(occurrence: minute(0)) }]
+                return [Call { try await job.repeatRun(occurrence: minute(0), force: true) }]
             }
             await bed.advance(by: .seconds(1))
             caller.crash()
@@ -227,7 +227,9 @@ struct RepeatedRunTests {
         try await ServiceBed.with { bed, test in
             bed.hold("job")
             let job = try job(test)
-            let call = Task(executorPreference: bed.executor) { try await job.repeatRun(occurrence: minute(0)) }
+            let call = Task(executorPreference: bed.executor) {
+                try await job.repeatRun(occurrence: minute(0), force: true)
+            }
             await bed.advance(by: .seconds(600))
             call.cancel()
             await #expect(throws: CancellationError.self) { try await call.value }
@@ -240,7 +242,9 @@ struct RepeatedRunTests {
     func returnedLate(isLost: Bool) async throws {
         try await ServiceBed.with { bed, test in
             let job = try job(test) { try? await test.work(for: 60) }
-            let call = Task(executorPreference: bed.executor) { try await job.repeatRun(occurrence: minute(0)) }
+            let call = Task(executorPreference: bed.executor) {
+                try await job.repeatRun(occurrence: minute(0), force: true)
+            }
             await bed.advance(by: .seconds(1))
             if isLost { bed.hold("job") } else { call.cancel() }
             await bed.advance(by: .seconds(10))

@@ -21,6 +21,7 @@ final class ServiceBed: Sendable {
     /// Drops what a process logs after its crash.
     private struct Handler: LogHandler {
         var kept: InMemoryLogHandler
+        let changes: ChangeSignal
         var metadata: Logger.Metadata = [:]
         var logLevel = Logger.Level.info
 
@@ -29,14 +30,19 @@ final class ServiceBed: Sendable {
             set { kept[metadataKey: key] = newValue }
         }
 
-        func log(event: LogEvent) { if !ServiceProcess.hasCrashed { kept.log(event: event) } }
+        func log(event: LogEvent) {
+            if !ServiceProcess.hasCrashed { kept.log(event: event) }
+            changes.notify()
+        }
     }
 
     let bed: LockTestBed
     private let log: InMemoryLogHandler
+    private let changes: ChangeSignal
     private let runs = Mutex<[Int]>([])
 
-    private init(_ bed: LockTestBed, _ log: InMemoryLogHandler) {
+    private init(_ bed: LockTestBed, _ log: InMemoryLogHandler, _ changes: ChangeSignal) {
+        self.changes = changes
         self.bed = bed
         self.log = log
     }
@@ -48,10 +54,12 @@ final class ServiceBed: Sendable {
         var configuration = RedisLocks.Configuration()
         change(&configuration)
         let log = InMemoryLogHandler()
+        let changes = ChangeSignal()
         try await LockTestBed.with(
-            nodes: nodes, configuration: configuration, logger: Logger(label: "test") { _ in Handler(kept: log) }
+            nodes: nodes, configuration: configuration,
+            logger: Logger(label: "test") { _ in Handler(kept: log, changes: changes) }
         ) {
-            try await test($0, ServiceBed($0, log))
+            try await test($0, ServiceBed($0, log, changes))
         }
     }
 
@@ -63,6 +71,9 @@ final class ServiceBed: Sendable {
     }
 
     func logged(_ words: String) -> Int { log.entries.count { "\($0.message) \($0.metadata)".contains(words) } }
+
+    /// The client logs its background events in a task that the test bed does not wait for.
+    func waitUntilLogged(_ words: String) async { await changes.wait { self.logged(words) > 0 } }
 
     var errors: [InMemoryLogHandler.Entry] { log.entries.filter { $0.level == .error } }
 

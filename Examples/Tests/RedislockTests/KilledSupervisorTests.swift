@@ -1,0 +1,47 @@
+#if os(Linux)
+    import RedislockSupport
+    import TestSupport
+    import Testing
+
+    @Suite("After kill -9 of redislock", .timeLimit(.minutes(5)))
+    struct KilledSupervisorTests {
+        private static let stubborn = "trap '' TERM; kill -KILL $SUPERVISOR; sleep 120; echo survived"
+
+        /// Runs `script`, which starts `$WORKER`, which kills redislock. Returns the output once no process has it open.
+        private func output(of script: String, worker: String, grace: String) async throws -> String {
+            var output = ""
+            try await JobLock.with { job in
+                let line = """
+                    "$0" run --key job \(Tool.patience) --maximum-ttl 5m --grace \(grace) -c "$1" 2>/dev/null | cat
+                    """
+                let arguments = ["-c", line, "\(Tool.path)", "export SUPERVISOR=$PPID; \(script)"]
+                let environment = job.environment.merging(["WORKER": worker]) { $1 }
+                output = try await Tool.run(.name("sh"), arguments, environment: environment).output
+            }
+            return output
+        }
+
+        /// In the last script, the worker gets TERM only after half of the grace.
+        @Test(
+            "Each descendant gets TERM, wherever it has gone",
+            arguments: [
+                (#"perl -e "$WORKER" & wait"#, "3m"), (#"setsid perl -e "$WORKER" & wait"#, "3m"),
+                (#"(env -i SUPERVISOR=$PPID setsid perl -e "$WORKER" &); exec sleep 600"#, "3m"),
+                (#"trap '' TERM; perl -e "$WORKER"; true"#, "10s"),
+            ])
+        func asked(script: String, grace: String) async throws {
+            let worker = #"$SIG{TERM} = sub { print "told"; exit }; kill KILL => $ENV{SUPERVISOR}; sleep 1 while 1"#
+            #expect(try await output(of: script, worker: worker, grace: grace) == "told")
+        }
+
+        @Test(
+            "Processes that ignore TERM are killed after the grace, also under another redislock",
+            arguments: [
+                #"setsid sh -c "$WORKER" & wait"#,
+                #"'\#(Tool.path)' run --key inner \#(Tool.patience) --maximum-ttl 5m --grace 3m -c "$WORKER"; true"#,
+            ])
+        func killed(script: String) async throws {
+            #expect(try await output(of: "echo up; \(script)", worker: Self.stubborn, grace: "200ms") == "up\n")
+        }
+    }
+#endif

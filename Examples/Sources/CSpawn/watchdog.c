@@ -6,14 +6,18 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+
+static const int64_t scan_interval = 1000000000;
 
 /// What goes through the pipe. In a message, 0 leaves a field as it is.
 struct orders {
@@ -23,7 +27,6 @@ struct orders {
 
 struct member {
     struct cspawn_process process;
-    int is_running;
     int is_asked;
 };
 
@@ -56,61 +59,71 @@ static int has_mark(pid_t pid, uint64_t mark) {
     return line != NULL && strtoull(line + sizeof label, NULL, 10) == mark;
 }
 
-static struct member *running_member(const struct family *family, pid_t pid) {
+static struct member *find_member(const struct family *family, pid_t pid) {
     for (size_t index = 0; index < family->count; index++) {
         struct member *member = family->members + index;
-        if (member->is_running && member->process.pid == pid) return member;
+        if (member->process.pid == pid) return member;
     }
     return NULL;
 }
 
 /// Returns whether the process is a member now, and was not before.
-static int admit(struct family *family, struct cspawn_process process, int reads_mark) {
-    if (process.has_ended || running_member(family, process.pid) != NULL) return 0;
-    int belongs = reads_mark ? has_mark(process.pid, family->mark) : running_member(family, process.parent) != NULL;
-    if (!belongs) return 0;
+static int admit(struct family *family, struct cspawn_process process) {
+    if (process.has_ended || find_member(family, process.pid) != NULL) return 0;
     struct member *larger = realloc(family->members, (family->count + 1) * sizeof *larger);
     if (larger == NULL) return 0;
     family->members = larger;
-    larger[family->count++] = (struct member){ .process = process, .is_running = 1 };
+    larger[family->count++] = (struct member){ .process = process };
     return 1;
 }
 
-/// Returns how many members are running.
-static size_t refresh(struct family *family) {
-    size_t running = 0;
+static void drop_ended(struct family *family) {
+    size_t kept = 0;
     for (size_t index = 0; index < family->count; index++) {
-        struct member *member = family->members + index;
+        const struct member member = family->members[index];
         struct cspawn_process now;
-        member->is_running = member->is_running && cspawn_read_process(member->process.pid, &now)
-            && now.started == member->process.started && !now.has_ended;
-        running += (size_t)member->is_running;
+        if (!cspawn_read_process(member.process.pid, &now)) continue;
+        if (now.started == member.process.started && !now.has_ended) family->members[kept++] = member;
     }
+    family->count = kept;
+}
+
+/// Returns the number of members. Only the mark finds a process whose parent has ended before any scan.
+static size_t refresh(struct family *family, int reads_marks) {
+    drop_ended(family);
     struct cspawn_process *all;
-    const size_t count = cspawn_processes(&all), known = family->count;
-    for (size_t index = 0; index < count; index++) (void)admit(family, all[index], 1);
-    // A descendant may have replaced the mark, as su and another redislock do.
+    const size_t count = cspawn_processes(&all);
+    for (size_t index = 0; index < count && reads_marks; index++) {
+        if (has_mark(all[index].pid, family->mark)) (void)admit(family, all[index]);
+    }
     for (int found = 1; found > 0;) {
         found = 0;
-        for (size_t index = 0; index < count; index++) found += admit(family, all[index], 0);
+        for (size_t index = 0; index < count; index++) {
+            if (find_member(family, all[index].parent) != NULL) found += admit(family, all[index]);
+        }
     }
     free(all);
-    return running + family->count - known;
+    return family->count;
 }
 
 static int send_to(const struct member *member, int signal) {
-    return member->is_running && cspawn_kill(member->process.pid, member->process.started, signal) == 0;
+    return cspawn_kill(member->process.pid, member->process.started, signal) == 0;
 }
 
-/// The kernel has sent SIGTERM to the command, and a second one could abort its cleanup.
-static void ask_to_end(struct family *family, pid_t command) {
-    for (size_t index = 0; index < family->count; index++) {
-        struct member *member = family->members + index;
-        if (member->is_asked || member->process.pid == command) continue;
-        member->is_asked = 1;
-        (void)send_to(member, SIGTERM);
-        (void)send_to(member, SIGCONT);
-    }
+/// A second SIGTERM could abort a cleanup. A stopped process handles the first only after SIGCONT.
+static void ask_to_end(struct member *member) {
+    if (!member->is_asked) (void)send_to(member, SIGTERM);
+    member->is_asked = 1;
+    (void)send_to(member, SIGCONT);
+}
+
+/// The kernel has sent SIGTERM to the command, unless that has changed its user or group.
+static void ask_command_to_end(struct member *command) {
+    char path[32];
+    (void)snprintf(path, sizeof path, "/proc/%d", command->process.pid);
+    struct stat owner;
+    command->is_asked = stat(path, &owner) != 0 || (owner.st_uid == geteuid() && owner.st_gid == getegid());
+    ask_to_end(command);
 }
 
 static void pause_for(int64_t nanoseconds) {
@@ -121,7 +134,7 @@ static void pause_for(int64_t nanoseconds) {
 
 /// One that cannot be killed belongs to another user, and is given up.
 static void kill_all(struct family *family) {
-    for (int killed = 1; killed > 0 && refresh(family) > 0; pause_for(10000000)) {
+    for (int killed = 1; killed > 0 && refresh(family, 1) > 0; pause_for(10000000)) {
         killed = 0;
         for (size_t index = 0; index < family->count; index++) killed += send_to(family->members + index, SIGKILL);
     }
@@ -129,7 +142,7 @@ static void kill_all(struct family *family) {
 
 /// A process that forks and ends during a scan hides its child from that scan, but not from the next.
 static int is_anything_left(struct family *family) {
-    return refresh(family) > 0 || refresh(family) > 0;
+    return refresh(family, 1) > 0 || refresh(family, 1) > 0;
 }
 
 static void end_family(struct family *family, struct orders orders, int64_t grace) {
@@ -138,11 +151,11 @@ static void end_family(struct family *family, struct orders orders, int64_t grac
     int was_running = 1, was_early = 1;
     for (int64_t now = start; now < end; now = cspawn_now()) {
         if (!is_anything_left(family)) return;
-        const struct member *command = running_member(family, (pid_t)orders.command);
+        struct member *command = find_member(family, (pid_t)orders.command);
         const int is_early = now < start + (end - start) / 2;
-        // A stopped process handles SIGTERM only after SIGCONT.
-        if (command != NULL && now == start) (void)send_to(command, SIGCONT);
-        if ((was_running && command == NULL) || (was_early && !is_early)) ask_to_end(family, (pid_t)orders.command);
+        if (command != NULL && now == start) ask_command_to_end(command);
+        const int asks_all = (was_running && command == NULL) || (was_early && !is_early);
+        for (size_t index = 0; index < family->count && asks_all; index++) ask_to_end(family->members + index);
         was_running = command != NULL;
         was_early = is_early;
         pause_for(end - cspawn_now());
@@ -150,7 +163,7 @@ static void end_family(struct family *family, struct orders orders, int64_t grac
     kill_all(family);
 }
 
-/// Whatever is aimed at redislock, by its process group, its terminal or its name, must miss the watchdog.
+/// A signal for the process group, the terminal or the command line of redislock must miss the watchdog.
 static void leave_parent(int pipe, char **arguments) {
     const char name[] = "lockwatch";
     (void)setsid();
@@ -169,16 +182,31 @@ static void leave_parent(int pipe, char **arguments) {
     (void)closedir(folder);
 }
 
+/// Returns the last orders when the pipe ends, which it does with the parent. Meanwhile it notes the family once a
+/// second, because su and another redislock replace the mark, and a hard limit may forbid it.
+static struct orders follow(int pipe, struct family *family) {
+    struct orders orders = { .latest_kill = INT64_MAX }, message;
+    for (int64_t next_scan = cspawn_now() + scan_interval;;) {
+        if (cspawn_now() >= next_scan) {
+            (void)refresh(family, 0);
+            next_scan = cspawn_now() + scan_interval;
+        }
+        struct pollfd input = { .fd = pipe, .events = POLLIN };
+        if (poll(&input, 1, (int)(scan_interval / 1000000)) <= 0) continue;
+        if (read(pipe, &message, sizeof message) != sizeof message) return orders;
+        if (message.latest_kill != 0) orders.latest_kill = message.latest_kill;
+        if (message.command == 0) continue;
+        orders.command = message.command;
+        struct cspawn_process command;
+        if (cspawn_read_process((pid_t)message.command, &command)) (void)admit(family, command);
+    }
+}
+
 /// This runs after a fork of several threads, so it uses nothing but the C library.
 static void become_watchdog(int pipe, uint64_t mark, int64_t grace, char **arguments) {
     leave_parent(pipe, arguments);
-    struct orders orders = { .latest_kill = INT64_MAX };
-    // The pipe ends when the parent does. No signal interrupts the read, because all are blocked.
-    for (struct orders message; read(pipe, &message, sizeof message) == sizeof message;) {
-        if (message.command != 0) orders.command = message.command;
-        if (message.latest_kill != 0) orders.latest_kill = message.latest_kill;
-    }
     struct family family = { .mark = mark };
+    const struct orders orders = follow(pipe, &family);
     end_family(&family, orders, grace);
     _exit(0);
 }

@@ -1,5 +1,6 @@
 import Dispatch
 import Logging
+import RedisLocks
 
 /// The log without `-v`. It writes each warning and error to stderr as one line, like the tool's other messages.
 ///
@@ -25,6 +26,8 @@ package struct BriefLog: LogHandler {
     }
 
     package func log(event: LogEvent) {
+        // A lock may reach its maximum hold after the command has ended. Otherwise the tool reports the loss itself.
+        guard event.metadata?["reason"] != "\(LeaseLossReason.maximumHold)" else { return }
         let details: [String] = (event.metadata ?? [:]).map { "\($0): \($1)" }.sorted()
         let suffix: String = details.isEmpty ? "" : " (\(details.joined(separator: ", ")))"
         let entry = Entry(

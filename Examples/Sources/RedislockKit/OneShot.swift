@@ -102,7 +102,13 @@ package struct OneShot: Sendable {
         await withLocks(configuration(for: .writing)) { locks in
             guard confirmed else {
                 try await locks.connect()
-                try answer("\(StatusReport(try await locks.status(of: key)).text)\n\n\(nodes.prefixLine)")
+                let status: LockStatus = try await locks.status(of: key)
+                try answer("\(StatusReport(status).text)\n\n\(nodes.prefixLine)")
+                if status.nodes.allSatisfy({ $0.state == .held(remaining: nil) }) {
+                    return (
+                        .usage, "nothing was changed; \(key) has no expiry, unlike a lock, so --yes would leave it, too"
+                    )
+                }
                 return (
                     .usage,
                     "nothing was changed; add --yes to take the lock on \(key) away from its holder. The "

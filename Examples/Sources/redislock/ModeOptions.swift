@@ -44,7 +44,10 @@ struct ModeOptions: ParsableArguments {
             Run the command only if it has not yet run in the current period of this length (1s to 366d). \
             Otherwise, exit with 75 or --conflict-exit-code, or with 76 if that run has not succeeded.
             """,
-            discussion: "Periods are counted from 1970 by this machine's clock, so periods of 24h begin at 00:00 UTC.",
+            discussion: """
+                Periods are counted from 1970 by this machine's clock, so periods of 24h begin at 00:00 UTC. A start in the \
+                last 5s of a period, or in its last tenth if that is shorter, waits for the next period and belongs to it.
+                """,
             valueName: "duration"),
         transform: period)
     var oncePer: Duration?

@@ -97,8 +97,9 @@ struct RunCommand: Operation {
             IF REDISLOCK ITSELF IS KILLED (kill -9, out of memory) OR SUSPENDED
               The lock expires after at most --ttl plus --grace. On Linux, the command and
               its child processes are terminated before that, as after a lost lock. A
-              second process, named lockwatch, sees to that. On other systems they keep
-              running, and only the fencing token protects your data from them.
+              second process, named lockwatch, sees to that. If you kill it, too, the
+              command only gets TERM. On other systems, all these processes keep running,
+              and only the fencing token protects your data from them.
 
               If redislock is suspended (Ctrl-Z), it loses the lock after --ttl, and kills
               the command when it resumes. A command that has its own process group, such

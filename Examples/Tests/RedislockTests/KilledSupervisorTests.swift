@@ -38,6 +38,8 @@
             "Processes that ignore TERM are killed after the grace, also under another redislock",
             arguments: [
                 #"setsid sh -c "$WORKER" & wait"#,
+                // As su does, this replaces the limit by which the watchdog knows the command's descendants.
+                #"trap '' TERM; exec prlimit --locks=1024:1024 sh -c 'sh -c "$WORKER"; true'"#,
                 #"'\#(Tool.path)' run --key inner \#(Tool.patience) --maximum-ttl 5m --grace 3m -c "$WORKER"; true"#,
             ])
         func killed(script: String) async throws {

@@ -19,7 +19,7 @@ struct RenewalTests {
         try await RedisTestServer.with { server in
             let result = try await run(
                 server, ["--ttl", "1s", "--minimum-hold", "2s", "--maximum-hold", "2s"], command: ["true"])
-            #expect(result.status == 0, "\(result.errors)")
+            #expect(result.status == 0 && !result.errors.contains("maximum hold"), "\(result.errors)")
         }
     }
 

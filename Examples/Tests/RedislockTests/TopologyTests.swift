@@ -82,7 +82,9 @@ struct TopologyTests {
                 }
                 try running.send(.terminate)
             }
-            #expect(holder.status == 143 && holder.errors.contains("warning: Lock node disconnected"), "\(holder)")
+            #expect(
+                holder.status == 143 && holder.errorLines.allSatisfy { $0.hasPrefix("redislock: warning: ") },
+                "\(holder)")
             try await waitUntil("the lock is released", within: .seconds(10)) {
                 (try? group.master.command("EXISTS", "k")) == "0"
             }

@@ -8,6 +8,7 @@ struct ConnectionHistory {
     /// Why the node is disconnected; `nil` while it is connected or needs no connection.
     private(set) var outage: RedisError?
     private var wasReady: Bool = false
+    private var isReportedUnreachable: Bool = false
     private var reportedCaveats: [String] = []
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
     private var reportedRefusal: String?
@@ -19,6 +20,7 @@ struct ConnectionHistory {
         outage = nil
         lastReached = location
         wasReady = true
+        isReportedUnreachable = false
         return [.connected] + news.map(NodeEvent.caveat)
     }
 
@@ -31,11 +33,17 @@ struct ConnectionHistory {
             outage = error
             // `LoginHistory` reports the logins of all the node's connections.
             if error.code == .refused, !error.isLoginOutage { return refused(error) }
-            guard wasReady else { return nil }
+            guard wasReady else { return unreachable(error) }
             wasReady = false
             return .disconnected(error.message)
         case .idle, .connecting, .ready, .closed: return nil
         }
+    }
+
+    private mutating func unreachable(_ error: RedisError) -> NodeEvent? {
+        guard !isReportedUnreachable, !error.isLoginOutage else { return nil }
+        isReportedUnreachable = true
+        return .unreachable(error.message)
     }
 
     private mutating func refused(_ error: RedisError) -> NodeEvent? {

@@ -117,6 +117,8 @@ extension LockNode {
 package enum NodeEvent: Sendable, Equatable {
     case connected
     case disconnected(String)
+    /// The first attempt to connect has failed since the node was last reached.
+    case unreachable(String)
     case refused(String)
     /// A login has failed that has worked before.
     case loginFailed(String)

@@ -148,7 +148,10 @@ final class LockObserver: Sendable {
         case .node(let node, .connected):
             logger.info("Lock node connected", metadata: ["node": "\(node)"])
         case .node(let node, .disconnected(let reason)):
-            logger.warning("Lock node disconnected", metadata: ["node": "\(node)", "reason": "\(reason)"])
+            // Healthy servers and proxies close idle connections.
+            logger.notice("Lock node disconnected", metadata: ["node": "\(node)", "reason": "\(reason)"])
+        case .node(let node, .unreachable(let reason)):
+            logger.warning("Lock node cannot be reached", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .refused(let reason)), .node(let node, .loginFailed(let reason)):
             logger.error("Lock node refused", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .caveat(let caveat)):

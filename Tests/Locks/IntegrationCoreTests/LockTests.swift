@@ -245,11 +245,11 @@ struct LockTests {
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
                 try await RedisLocks.with(.node(proxy.url), configuration: .patient) { locks in
-                    try server.command("SET", "x", "of another library")
+                    try server.command("SET", "x", "of another library", "EX", "600")
                     proxy.set(.requests, .release, .hold)
                     async let isBroken = locks.breakLock("x")
                     try await proxy.waitForHeld(.requests, count: 1)
-                    try server.command("SET", "x", "the next holder")
+                    try server.command("SET", "x", "the next holder", "EX", "600")
                     proxy.heal()
                     let wasBroken = try await isBroken
                     #expect(!wasBroken)
@@ -272,7 +272,7 @@ struct LockTests {
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
                 try await RedisLocks.with(.node(proxy.url), configuration: configuration) { locks in
-                    try server.command("SET", "x", "of another library")
+                    try server.command("SET", "x", "of another library", "EX", "600")
                     proxy.set(.requests, .release, .hold)
                     let start = ContinuousClock.now
                     await #expect(throws: LockError.self) { try await locks.breakLock("x") }

@@ -1,12 +1,13 @@
+import TestSupport
+import Testing
+
+@testable import RedisLocks
+
 #if canImport(Darwin)
     import Darwin
 #elseif canImport(Glibc)
     import Glibc
 #endif
-import TestSupport
-import Testing
-
-@testable import RedisLocks
 
 @Suite("Losing a lease on one Redis server", .timeLimit(.minutes(5)))
 struct LossTests {
@@ -206,7 +207,10 @@ struct LossTests {
             }
             for await _ in started { break }
             let lease = try await locks.acquire("handle")
-            await locks.shutdown()
+            async let stopped: Void = locks.shutdown()
+            _ = await lease.lost()
+            try? await lease.release()
+            await stopped
             let error = await #expect(throws: LockError.self) { try await holder.value }
             #expect(error?.code == .leaseLost(.shutdown))
             #expect(await lease.lost() == .shutdown)

@@ -292,6 +292,26 @@ struct ObservabilityTests {
         #expect(observer.serviceLogger.logLevel == Logger(label: "any").logLevel)
     }
 
+    @Test("A closed connection is no warning, but a server that cannot be reached again is one")
+    func closedConnection() async throws {
+        let log = InMemoryLogHandler()
+        try await RedisTestServer.with { server in
+            let logger = Logger(label: "test") { _ in log }
+            try await RedisLocks.with(.node(server.url), configuration: .patient, logger: logger) { locks in
+                try await locks.connect()
+                try server.command("CLIENT", "KILL", "TYPE", "normal")
+                try await waitUntil("the close is logged") {
+                    log.entries.contains { $0.message == "Lock node disconnected" }
+                }
+                try await locks.withLock("a") { _ in }
+                #expect(log.entries.allSatisfy { $0.level < .warning }, "\(log.entries)")
+                try server.kill()
+                for _ in 0..<2 { _ = try? await locks.acquire("a", wait: .milliseconds(500)) }
+            }
+        }
+        #expect(log.entries.count { $0.level == .warning && $0.message == "Lock node cannot be reached" } == 1)
+    }
+
     @Test("Every lost lease is counted, even if more are lost at once than the log can take")
     func burst() async throws {
         let metrics = Self.metrics

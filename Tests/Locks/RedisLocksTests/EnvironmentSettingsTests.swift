@@ -19,7 +19,8 @@ struct EnvironmentSettingsTests {
     }
 
     @Test(
-        "Other prefixes may have the same characters", arguments: ["team#1:", "a;b:", "app://", "#shop:", "my shop:"])
+        "Other prefixes may have the same characters",
+        arguments: ["team#1:", "shop#", "a;b:", "app://", "#shop:", "my shop:"])
     func noComment(prefix: String) throws {
         for text in [prefix, "\"\(prefix)\"", "'\(prefix)'\r"] {
             #expect(try settings(prefix: text).configuration.keyPrefix == prefix)

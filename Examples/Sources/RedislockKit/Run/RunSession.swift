@@ -249,7 +249,7 @@ package final class RunSession: Sendable {
                 watchdog.kill(noLaterThan: grace.latestKill(after: lease.deadline))
                 logger.info("Renewed the lease.", metadata: ["remaining": "\(lease.remaining.forPeople)"])
             case .atRisk(let remaining):
-                logger.warning("The lease was not renewed in time.", metadata: ["remaining": "\(remaining.forPeople)"])
+                logger.info("The lease ends soon.", metadata: ["remaining": "\(remaining.forPeople)"])
             case .lost(let reason):
                 logger.info("The lease is lost.", metadata: ["reason": "\(reason)"])
             }

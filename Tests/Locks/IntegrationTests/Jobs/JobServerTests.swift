@@ -38,7 +38,7 @@ struct JobServerTests {
                     let job = try locks.jobService("job", schedule: .every(.seconds(60))) { lease, _ in
                         runs.enter(lease.fencingToken)
                     }
-                    for _ in 0..<2 { try await job.repeatRun(occurrence: 60_000) }
+                    for _ in 0..<2 { try await job.repeatRun(occurrence: 60_000, force: true) }
                     let status = try await locks.status(of: "job")
                     #expect(status.lastRun?.occurrence == 60_000 && status.lastAttempt?.result == .succeeded)
                     let accounts = runs.tokens.map { "60000 succeeded 120000 \($0) every 60000 ms" }
@@ -87,23 +87,5 @@ struct JobServerTests {
             let passed = await #expect(throws: LockError.self) { try await service.run() }
             #expect(own?.code == .misconfigured && passed?.message == own?.message)
         }
-    }
-
-    @Test(
-        "A key prefix gets a warning only if it seems to include a comment",
-        arguments: [
-            ("shop: # our keys", 1), ("shop:  #ours", 1), ("shop:# ours", 1), (#""shop:" # ours"#, 1),
-            ("shop: ; ours", 1),
-            ("shop: // ours", 1), ("shop:", 0), ("my shop:", 0), ("team#1:", 0), ("shop#", 0), ("app://a;b:", 0),
-        ])
-    func commentedPrefix(prefix: String, warnings: Int) async throws {
-        var configuration = RedisLocks.Configuration.patient
-        configuration.keyPrefix = prefix
-        try await RedisTestServer.with { server in
-            try await RedisLocks.with(.node(server.url), configuration: configuration, logger: logger) { locks in
-                try await locks.withLock("a") { _ throws in #expect(try server.command("EXISTS", prefix + "a") == "1") }
-            }
-        }
-        #expect(log.entries.count { $0.level == .warning && $0.metadata["key_prefix"] == "\"\(prefix)\"" } == warnings)
     }
 }

@@ -140,7 +140,7 @@ struct ModeContract {
         struct Crash: Error {}
         let (first, second) = (fleet.first, fleet.second)
         let overlap = try await first.runOnce("job", occurrence: 10) { _ in
-            try await second.runOnce("job", occurrence: 11) { _ in 0 }
+            try await second.runOnce("job", occurrence: 11, wait: .zero) { _ in 0 }
         }
         #expect(overlap == .ran(.runningElsewhere))
         for past in [Int64(9), 10] {
@@ -152,11 +152,15 @@ struct ModeContract {
                     throw Crash()
                 }
             }
-            for expected in [guarantee == .untilDone ? RunOutcome.ran(1) : .alreadyDone, .alreadyDone] {
+            for retry in 0..<2 {
                 let outcome = try await second.runOnce(
                     "job", occurrence: occurrence, guarantee: guarantee, wait: .patient
                 ) { _ in 1 }
-                #expect(outcome == expected)
+                if case .alreadyAttempted(let attempt) = outcome {
+                    #expect(guarantee == .atMostOnce && attempt.result == .failed)
+                } else {
+                    #expect(guarantee == .untilDone && outcome == (retry == 0 ? .ran(1) : .alreadyDone))
+                }
             }
         }
         let ahead = await #expect(throws: LockError.self) {

@@ -80,7 +80,9 @@ struct LockRecipeTests {
                 let error = try await bed.advanceUntilDone {
                     await #expect(throws: LockError.self) { try await Prices(locks: bed.locks).value() }
                 }
-                #expect(error?.code == .quorumUnreachable && error?.message.contains(" 2 s") == true, "\(error as Any)")
+                #expect(
+                    error?.code == .quorumUnreachable && error?.message.contains(/within 2(\.5)? s/) == true,
+                    "\(error as Any)")
             }
             let caches = fleet.map(Prices.init)
             pricesWorld.hold("compute")

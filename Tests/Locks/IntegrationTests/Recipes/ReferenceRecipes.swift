@@ -12,7 +12,7 @@ enum ReferenceRecipes: RecipeContext {
         },
         Recipe("runOnce(every:)") {
             // begin: Sources/RedisLocks/API/Coordination.swift
-            try await locks.runOnce("report", every: .seconds(86_400), offset: .seconds(15 * 3600)) { lease in
+            try await locks.runOnce("report", every: .seconds(3600)) { lease in
                 try await save(fence: lease.fencingToken)
             }
             // end
@@ -59,7 +59,7 @@ enum ReferenceRecipes: RecipeContext {
             }
             // end
         },
-        Recipe("withFence on one name", fence: .writes) {
+        Recipe("withFence on one name", fence: .writesNextTime) {
             // begin: Sources/RedisLocks/API/Locking.swift
             try await locks.withFence("account:7") { token in
                 let changed = try await accounts.withdraw(5, from: 7, fence: token)
@@ -69,7 +69,7 @@ enum ReferenceRecipes: RecipeContext {
             }
             // end
         },
-        Recipe("withFence on several names", fence: .writes) {
+        Recipe("withFence on several names", fence: .writesNextTime) {
             // begin: Sources/RedisLocks/API/Locking.swift
             try await locks.withFence(["account:7", "account:8"]) { token in
                 try await accounts.transfer(5, from: 7, to: 8, fence: token)

@@ -191,7 +191,7 @@ struct RunTests {
             let result = try await Tool.run(
                 "run", "--node", "unix://\(folder)/none", "--key", "job", "--wait", "500ms", "--", "echo", "never")
             #expect(result.status == 69)
-            #expect(result.errorLines.count == 1)
+            #expect(result.reasons.count == 1)
             #expect(result.output == "")
         }
     }

@@ -20,6 +20,8 @@ package enum Tool {
         package var wasSignalled: Bool
 
         package var errorLines: [Substring] { errors.split(separator: "\n") }
+        /// The lines of stderr without the warnings about failing servers.
+        package var reasons: [Substring] { errorLines.filter { !$0.hasPrefix("redislock: warning: ") } }
     }
 
     /// A program that still runs.

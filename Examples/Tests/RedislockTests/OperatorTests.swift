@@ -94,7 +94,7 @@ struct OperatorTests {
         try await withTemporaryDirectory { folder in
             let result = try await Tool.run("status", "--node", "unix://\(folder)/none", "--key", "job", "--json")
             #expect(result.status == 69)
-            #expect(result.errorLines.count == 1)
+            #expect(result.reasons.count == 1)
             let report = try JSONDecoder().decode(Report.self, from: Data(result.output.utf8))
             #expect(report.state == "unknown")
             #expect(report.nodes.first?.state == "unknown")

@@ -64,7 +64,7 @@ struct QuorumOperatorTests {
             try quorum.servers[2].kill()
             let result = try await Tool.run("init", environment: quorum.environment)
             #expect(result.status == 69)
-            #expect(result.errorLines.count == 1)
+            #expect(result.reasons.count == 1)
             #expect(result.errors.contains("3 of 3 nodes were not initialized"))
             let lines = result.output.split(separator: "\n")
             try #require(lines.count == 3)
@@ -144,7 +144,7 @@ struct QuorumOperatorTests {
             try quorum.servers[4].kill()
             let result = try await Tool.run("status", "--key", "job", environment: quorum.environment)
             #expect(result.status == 0)
-            #expect(result.errors == "")
+            #expect(result.reasons.isEmpty)
             let lines = result.output.split(separator: "\n")
             try #require(lines.count == 8 && lines.last == "key prefix: none")
             #expect(lines[0] == "job: held (3 of 5 nodes hold it, 3 can vote)")
@@ -194,7 +194,7 @@ struct QuorumOperatorTests {
             let result = try await Tool.run("status", "--key", "job", environment: quorum.environment)
             #expect(result.status == 69)
             #expect(result.output.hasPrefix("job: unknown"))
-            #expect(result.errorLines.count == 1)
+            #expect(result.reasons.count == 1)
             for server in quorum.servers.dropFirst() { #expect(result.errors.contains(":\(server.port)")) }
         }
     }
@@ -241,7 +241,7 @@ struct QuorumOperatorTests {
             try quorum.servers[1].kill()
             let never = try await Tool.run("break", "--key", "job", "--yes", environment: quorum.environment)
             #expect(never.status == 69)
-            #expect(never.errorLines.count == 1)
+            #expect(never.reasons.count == 1)
         }
     }
 }

@@ -69,7 +69,7 @@ struct QuorumTests {
             let result = try await run(quorum, ["--wait", "300ms"], ["echo", "never"])
             #expect(result.status == 69)
             #expect(result.output == "")
-            #expect(result.errorLines.count == 1)
+            #expect(result.reasons.count == 1)
             #expect(result.errors.contains("Too few nodes answered"))
             for server in quorum.servers { #expect(result.errors.contains(":\(server.port)"), "\(result.errors)") }
         }
@@ -96,7 +96,7 @@ struct QuorumTests {
             let result = try await run(quorum, ["--wait", "0s"], ["echo", "never"])
             #expect(result.status == 69)
             #expect(result.output == "")
-            #expect(result.errorLines.count == 1)
+            #expect(result.reasons.count == 1)
             for server in quorum.servers { #expect(result.errors.contains(":\(server.port)"), "\(result.errors)") }
             #expect(result.errors.contains("redislock init"))
             #expect(result.errors.contains("does not vote for another 62"), "\(result.errors)")

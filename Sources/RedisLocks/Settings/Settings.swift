@@ -6,6 +6,7 @@ extension RedisLocks {
     /// ```swift
     /// let settings = try RedisLocks.Settings(environment: ProcessInfo.processInfo.environment)
     /// let locks = try RedisLocks(settings.nodes, configuration: settings.configuration)
+    /// try await locks.connect()
     /// ```
     ///
     /// See `docs/deploying.md#settings-from-the-environment`.

@@ -10,7 +10,7 @@ struct PlainUseTests {
     func fence() async throws {
         try await LockTestBed.with { bed in
             var tokens: [Int64] = []
-            try await bed.locks.withFence("row") { token in
+            try await bed.locks.withFence("row", attempts: 2) { token in
                 tokens.append(token)
                 if tokens.count == 1 { throw StaleFence(token: token) }
             }

@@ -29,7 +29,7 @@ struct DemoStage: Sendable {
     func makeClient() throws(LockError) -> RedisLocks {
         var configuration = nodes.configuration(ttl: ttl)
         configuration.clientName = "redislock-demo"
-        return try RedisLocks(nodes.lockNodes, configuration: configuration)
+        return try RedisLocks(nodes.lockNodes, configuration: configuration, logger: .silent)
     }
 
     /// Runs `body` with a new client, and shuts the client down even if `body` throws.

@@ -50,9 +50,9 @@ package struct FailoverDemo: Sendable {
         (configuration.ttl, configuration.maximumTTL, configuration.wait) = (scene.ttl, scene.ttl, .seconds(60))
         configuration.nodeTimeout = scene.ttl / 4
         configuration.failoverGuard = scene.isGuarded ? .automatic : .unsafeOff
-        try await RedisLocks.with(.sentinel(group.url), configuration: configuration) { ann in
+        try await RedisLocks.with(.sentinel(group.url), configuration: configuration, logger: .silent) { ann in
             let lease = try await holdThroughFailover(ann, scene, group)
-            try await RedisLocks.with(.sentinel(group.url), configuration: configuration) { ben in
+            try await RedisLocks.with(.sentinel(group.url), configuration: configuration, logger: .silent) { ben in
                 if scene.isLagging {
                     try await compete(ben, with: lease, isGuarded: scene.isGuarded)
                 } else {

@@ -35,7 +35,7 @@ package struct PausedHolder: Sendable {
         let store = PausingStore(try await StoreChoice.open(store, schema: schema))
         var configuration = nodes.configuration()
         configuration.clientName = "paused-holder"
-        try await RedisLocks.with(nodes.lockNodes, configuration: configuration) { locks in
+        try await RedisLocks.with(nodes.lockNodes, configuration: configuration, logger: .silent) { locks in
             var options = Strategy.LockOptions()
             options.ttl = Self.leaseTime
             options.prefix = prefix

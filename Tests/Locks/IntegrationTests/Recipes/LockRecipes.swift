@@ -160,7 +160,7 @@ struct Importer: Service {
             try await cancelWhenGracefulShutdown {
                 while true {
                     try await locks.withLock("import") { lease in try await save(fence: lease.fencingToken) }
-                    try await Task.sleep(for: .seconds(60))
+                    try await Task.sleep(for: .seconds(60))  // sleep: the recipe's own pause
                 }
             }
         } catch  where Task.isShuttingDownGracefully {

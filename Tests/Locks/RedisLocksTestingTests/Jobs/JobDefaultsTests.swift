@@ -96,7 +96,9 @@ struct JobDefaultsTests {
 
     @Test("A mistyped job can be neither repeated nor dismissed, except by force")
     func mistypedName() async throws {
-        try await ServiceBed.with(nodes: 1, { $0.keyPrefix = "shop:" }) { bed, test in
+        try await ServiceBed.with {
+            $0.keyPrefix = "shop:"
+        } test: { bed, test in
             let job = try hourly(on: bed.locks, test, called: "reprot")
             let errors = [
                 await #expect(throws: LockError.self) { try await job.repeatRun(occurrence: Self.start) },

@@ -41,7 +41,10 @@ struct OrderQueries {
             try await store.client.run(statements, mayCommit: true, timeout: timeout + .seconds(5))
         }
         let number = { (column: Int) in results.last?[0, column].flatMap { Int($0) } }
-        if let reservations = number(0) { return .erased(reservations: reservations) }
+        if let reservations = number(0) {
+            try await PlannerStatistics(store: store, timeout: timeout).remove(holder, replacedBy: pseudonym)
+            return .erased(reservations: reservations)
+        }
         guard let holds = number(1), let waiting = number(2) else { throw .unexpectedResult }
         return .active(holds: holds, waiting: waiting)
     }

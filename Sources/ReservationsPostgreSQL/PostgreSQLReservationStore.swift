@@ -96,11 +96,11 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         /// Messages show only the type of the error that it threw.
         public var credentials: RedisLocks.Credentials.Provider?
 
-        /// The logger for the store's warnings. By default, nothing is logged.
+        /// The logger for the store's warnings. By default, they go to swift-log.
         ///
         /// The warnings name the transactions that a migration waits for, the problems that it finds but cannot fix,
         /// and the reason why a store that has logged in before cannot connect.
-        public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
+        public var logger: Logger = .warnings(label: "reservations")
 
         /// Creates a configuration with the default values.
         public init() {}
@@ -313,15 +313,18 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
         }
     }
 
-    /// Runs one statement that writes, as a transaction of its own.
+    /// Runs a statement that writes, in one transaction with `others`, and returns its rows.
     ///
     /// - Parameter isUrgent: whether the call has priority for a connection. Use it when a hold could expire meanwhile.
-    func write(_ sql: String, _ parameters: [String?], isUrgent: Bool = false, deferringColumns: Int? = nil)
+    func write(
+        _ sql: String, _ parameters: [String?], followedBy others: [Statement] = [], isUrgent: Bool = false,
+        deferringColumns: Int? = nil
+    )
         async throws(StoreError) -> Rows
     {
         try await mappingErrors { () async throws(DatabaseError) in
             try await RowWaiter(client: client).write(
-                Statement(sql, parameters, deferringColumns: deferringColumns), isUrgent: isUrgent)
+                Statement(sql, parameters, deferringColumns: deferringColumns), followedBy: others, isUrgent: isUrgent)
         }
     }
 

@@ -22,10 +22,10 @@ struct ReservationSearch {
             return try await read([newest(of: "reservation")])
         }
         guard query.item != nil else {
-            let state = "'\(query.state?.rawValue ?? "")'"
-            return try await read([
-                held(where: "state = 'held'"), resolved(by: "state", state, where: "r.resolved_at IS NOT NULL"),
-            ])
+            let others: [String] = (query.state?.storedNames ?? []).map {
+                resolved(by: "state", "'\($0)'", where: "r.resolved_at IS NOT NULL")
+            }
+            return try await read([held(where: "state = 'held'")] + others)
         }
         // Try recent reservations first. For a hall that is on sale, that is faster than a lookup for each seat.
         let recent = try await read([

@@ -9,13 +9,14 @@ struct RowWaiter {
 
     /// - Parameter lockTimeout: how long to wait for locked rows, or `nil` for the store's lock timeout.
     func write(
-        _ statement: Statement, isUrgent: Bool = false, lockTimeout: Duration? = nil
+        _ statement: Statement, followedBy others: [Statement] = [], isUrgent: Bool = false,
+        lockTimeout: Duration? = nil
     ) async throws(DatabaseError) -> Rows {
         var deadline: ContinuousClock.Instant?
         var pause: Duration = .milliseconds(50)
         while true {
             let (result, didWait) = await client.write(
-                statement, isUrgent: isUrgent, lockTimeout: lockTimeout)
+                statement, followedBy: others, isUrgent: isUrgent, lockTimeout: lockTimeout)
             let isBlocked: Bool =
                 switch result {
                 // The functions return `inProgress` when their wait for an idempotency key times out.

@@ -50,6 +50,10 @@ extension PostgreSQLReservationStore {
     /// Changes a bucket's capacity in one statement. See `ReservationStore.restock(_:)`.
     public func restock(_ change: StockChange) async throws(StoreError) -> StockOutcome {
         let bucket = change.bucket
+        // Keys are deleted by age, and a delivery must never count again.
+        let keepKey = Statement(
+            "UPDATE request SET since = 'infinity' WHERE caller = $1 AND key = $2 AND since = now()",
+            [change.request?.caller, change.request?.key])
         let rows = try await write(
             """
             SELECT outcome, committed, capacity, held, sold, version, fence
@@ -58,7 +62,7 @@ extension PostgreSQLReservationStore {
             [
                 bucket.kind.rawValue, bucket.item, bucket.label, bucket.night, "\(change.delta)",
                 "\(bucket.maximumCapacity)", change.actor,
-            ] + RequestParameters(change.request).parameters)
+            ] + RequestParameters(change.request).parameters, followedBy: [keepKey])
         guard rows.count == 1, let outcome = rows[0, 0] else { throw .unexpectedResult }
         let counts = (2...6).compactMap { rows[0, $0].flatMap { Int64($0) } }
         switch outcome {

@@ -1,10 +1,11 @@
+import GRDB
+import Reservations
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
     import Foundation
 #endif
-import GRDB
-import Reservations
 
 /// Finds a page of reservations through the index of the query's narrowest condition.
 ///
@@ -59,7 +60,7 @@ package struct ReservationSearch {
         if query == ReservationQuery() { return [select(nil, "true", query)] }
         var statements: [String] = []
         if [nil, .held, .expired].contains(query.state) { statements.append(holds(query)) }
-        if query.state != .held { statements.append(resolved(query)) }
+        if query.state != .held { statements += resolved(query) }
         return statements
     }
 
@@ -70,11 +71,12 @@ package struct ReservationSearch {
             "reservation_due", "r.state = 'held' AND r.expires_at \(query.state == .held ? ">" : "<=") ?5", query)
     }
 
-    private static func resolved(_ query: ReservationQuery) -> String {
-        if query.holder != nil { return select("reservation_resolved_of", "r.state <> 'held'", query) }
-        if query.item != nil { return selectLines("reservation_line_resolved", "l.state <> 'held'", query) }
-        return select(
-            "reservation_by_state", "r.resolved_at IS NOT NULL AND r.state = '\(query.state?.rawValue ?? "")'", query)
+    private static func resolved(_ query: ReservationQuery) -> [String] {
+        if query.holder != nil { return [select("reservation_resolved_of", "r.state <> 'held'", query)] }
+        if query.item != nil { return [selectLines("reservation_line_resolved", "l.state <> 'held'", query)] }
+        return (query.state?.storedNames ?? []).map {
+            select("reservation_by_state", "r.resolved_at IS NOT NULL AND r.state = '\($0)'", query)
+        }
     }
 
     private static func select(_ index: String?, _ predicate: String, _ query: ReservationQuery) -> String {

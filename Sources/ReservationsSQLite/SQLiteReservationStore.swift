@@ -1,5 +1,6 @@
 import GRDB
 import Logging
+import RedisLocks
 import Reservations
 import ServiceLifecycle
 
@@ -61,9 +62,9 @@ public final class SQLiteReservationStore: ReservationStore, DatedStore, Service
         /// How long ``SQLiteReservationStore/migrate()`` waits for other writers, from 1 millisecond to 1 day. The
         /// default is 5 minutes.
         public var migrationTimeout: Duration = .seconds(300)
-        /// The logger for the warning that names the writer that a migration is waiting for. By default, nothing is
-        /// logged.
-        public var logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
+        /// The logger for the warning that names the writer that a migration is waiting for. By default, it goes to
+        /// swift-log.
+        public var logger: Logger = .warnings(label: "reservations")
         /// The clock that sets the store's timestamps and decides when holds expire. The default is the system's clock.
         ///
         /// The store reads it once for each read or write, so all rows of one write get the same time. The service also reads

@@ -164,7 +164,7 @@ final class Tables: StoreTransaction {
         try run(
             SQL.insertReservation,
             [
-                id, reservation.holder, reservation.state.rawValue, reservation.expiresAt.milliseconds,
+                id, reservation.holder, reservation.storedState.rawValue, reservation.expiresAt.milliseconds,
                 reservation.hardDeadline.milliseconds, reservation.createdAt.milliseconds,
                 reservation.resolvedAt?.milliseconds, reservation.reference, reservation.replaces?.uuid,
                 reservation.isExchange,
@@ -184,7 +184,10 @@ final class Tables: StoreTransaction {
         }
         try run(
             SQL.endReservation,
-            [reservation.state.rawValue, end.milliseconds, reservation.reference, reservation.replacedBy?.uuid, id])
+            [
+                reservation.storedState.rawValue, end.milliseconds, reservation.reference, reservation.replacedBy?.uuid,
+                id,
+            ])
         try run(SQL.endLines, [reservation.lineState, id])
     }
 

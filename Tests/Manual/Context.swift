@@ -53,6 +53,7 @@ public struct Database: Sendable {
     public func isPaused(_ job: String) async throws -> Bool { fatalError() }
     public func setOwner(of id: ReservationID, from: String, to: String) async throws -> Bool { fatalError() }
     public func order(_ id: ReservationID) async throws -> (holder: String, owner: String)? { fatalError() }
+    public func isPayment(_ reference: String) async throws -> Bool { fatalError() }
     public func usableRooms(_ room: String, on night: String) async throws -> Int { fatalError() }
 }
 
@@ -68,7 +69,7 @@ public struct Bank: Sendable {
 
 public struct NotYours: Error { public init() {} }
 public struct NotFinished: Error { public init() {} }
-public struct InThePast: Error { public init() {} }
+public struct NoSuchSeat: Error { public init() {} }
 public func process(_ id: String) async throws {}
 public func computePrices() async throws -> String { fatalError() }
 public func export(_ step: Int, fence: Int64) async throws {}

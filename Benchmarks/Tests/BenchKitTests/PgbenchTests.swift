@@ -71,7 +71,7 @@ import Testing
     @Test func `pgbench holds and cancels every stay`() async throws {
         try await Self.with { _, store, pgbench in
             let nights = ["room 0", "room 1"].flatMap { room in
-                (1...30).map { Bucket.night(room, "2027-06-\($0 < 10 ? "0" : "")\($0)") }
+                (1...30).map { Bucket.night(room, "2099-06-\($0 < 10 ? "0" : "")\($0)") }
             }
             try await ReservationStage.stock(Dictionary(uniqueKeysWithValues: nights.map { ($0, 1) }), in: store)
             _ = try await pgbench.run(.call(.atomic), items: 1, count: 50, demand: .stays("room"))

@@ -1,3 +1,4 @@
+import Foundation
 import Reservations
 
 /// The items on offer, with their names and their strategies.
@@ -96,7 +97,8 @@ package struct Catalogue: Sendable {
     /// A theatre, a small hall, a counted item, a hotel, and one sale for each strategy, so that they can be compared.
     package static let demo: Catalogue = {
         let seats = "ABCDEFGH".flatMap { row in (1...12).map { Bucket.seat("concert", "\(row)\($0)") } }
-        let nights = (1...14).map { Bucket.night("harbour-room", "2027-05-\($0 < 10 ? "0" : "")\($0)") }
+        let nights = Line.stay("harbour-room", arrival: String(Date.now.ISO8601Format().prefix(10)), nights: 14).map(
+            \.bucket)
         let shown = [
             Item(DemoTheatre.id, .seat, english: "The Magic Flute", korean: "마술피리", stock: []),
             Item(
@@ -122,7 +124,7 @@ package struct Catalogue: Sendable {
     /// idempotency keys.
     package func stock(_ service: ReservationService) async throws {
         for item in items where item.isDemo {
-            let known = Set(try await service.allBuckets(of: item.id).map(\.bucket))
+            let known = Set(try await service.availability(of: item.id).map(\.bucket))
             for (bucket, capacity) in item.stock where !known.contains(bucket) {
                 try await service.restock(bucket, by: capacity, actor: "catalogue", key: "first-stock-\(bucket)")
             }

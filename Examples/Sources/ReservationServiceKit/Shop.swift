@@ -133,9 +133,13 @@ package final class Shop: Sendable {
     /// - Parameter caller: `nil` for an operator or a backend that sees all reservations. The holder is shown to
     ///   everybody except buyers.
     func json(_ reservation: Reservation, for caller: Caller?) -> JSON {
+        json(reservation, showsHolder: caller?.isBackend ?? true)
+    }
+
+    func json(_ reservation: Reservation, showsHolder: Bool) -> JSON {
         reservation.json(
             strategy: strategyName(of: reservation.lines.first?.bucket.item ?? ""), now: observer.clock.now,
-            showsHolder: caller?.isBackend ?? true)
+            showsHolder: showsHolder)
     }
 
     /// Returns an item of the catalogue, whether it is open or closed. Throws a 404 problem if there is none.

@@ -45,7 +45,7 @@ struct BuyingTests {
                 ($0["fence"] as? NSNumber)?.int64Value
             }
             #expect(fences == tokens)
-            let room = try await service.hold("{\"item\":\"harbour-room\",\"night\":\"2027-05-02\"}", as: Buyer())
+            let room = try await service.hold("{\"item\":\"harbour-room\",\"night\":\"\(demoNight(2))\"}", as: Buyer())
             #expect(room.status == 201)
             #expect(room.header("Fencing-Token") == nil)
         }

@@ -18,7 +18,8 @@ struct Restaurant {
     }
 
     func freeStarts(after first: Date, endingBy end: Date) async throws -> [Date] {
-        let slots = try await service.inventory.totals(prefix: "tables/", after: slot(first), before: slot(end))
+        let slots = try await service.inventory.totals(
+            prefix: "tables/", after: slot(first), before: slot(end), limit: 1_000)
         let free = slots.filter { $0.available > 0 && !$0.isClosed && $0.window.contains(.now) }
         let names = Set(free.map(\.item))
         return free.compactMap(\.window.closesAt).filter {

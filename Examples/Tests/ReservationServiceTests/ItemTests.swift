@@ -29,9 +29,9 @@ struct ItemTests {
     func nights() async throws {
         try await TestService.with { service in
             let some = try await service.send(
-                .GET, "/v1/items/harbour-room/nights?from=2027-05-03&to=2027-05-05")
+                .GET, "/v1/items/harbour-room/nights?from=\(demoNight(3))&to=\(demoNight(5))")
             let nights = (some.json["nights"] as? [[String: Any]] ?? []).compactMap { $0["night"] as? String }
-            #expect(nights == ["2027-05-03", "2027-05-04", "2027-05-05"])
+            #expect(nights == (3...5).map(demoNight))
             for query in ["from=2027-5-3", "to=tomorrow"] {
                 let answer = try await service.send(.GET, "/v1/items/harbour-room/nights?\(query)")
                 #expect(answer.status == 422, "an invalid date must not give an empty list: \(answer.text)")

@@ -25,7 +25,9 @@ struct MistakeTests {
             #expect(capacities == [29, 34, 34])
             let other = try await service.admin(.POST, Self.stock, key: "new", body: #"{"delta":6,"reason":"more"}"#)
             #expect(other.status == 422)
-            #expect(try await service.shop.service.ledger(ofItem: "poster").last?.actor == "operator: delivry")
+            #expect(
+                try await service.shop.service.ledger(ofItem: "poster", limit: 1_000).last?.actor == "operator: delivry"
+            )
         }
     }
 

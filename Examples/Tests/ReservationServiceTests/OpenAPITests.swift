@@ -140,7 +140,7 @@ private final class Walk {
         try await ask(.DELETE, reservation, id, as: buyer, expect: 409)
         try await ask(.POST, reservation + "/return", id, as: buyer, expect: 200)
         try await ask(.POST, reservation + "/return", id, as: buyer, expect: 200)
-        let night = "{\"lines\":[{\"item\":\"harbour-room\",\"night\":\"2027-05-01\"}],\"ttl\":1}"
+        let night = "{\"lines\":[{\"item\":\"harbour-room\",\"night\":\"\(demoNight(1))\"}],\"ttl\":1}"
         let short = try await ask(.POST, "/v1/reservations", as: buyer, key: "3", body: night, expect: 201)
         let shortID = ["id": try #require(short.id)]
         try await waitUntil("the hold is over") {

@@ -154,7 +154,8 @@ struct OperatingTests {
                 #expect(refused.status == 503)
                 #expect(refused.json["retryable"] as? Bool == true)
                 #expect(
-                    try await service.hold("{\"item\":\"harbour-room\",\"night\":\"2027-05-01\"}", as: buyer).status
+                    try await service.hold("{\"item\":\"harbour-room\",\"night\":\"\(demoNight(1))\"}", as: buyer)
+                        .status
                         == 201)
                 try await RedisTestServer.blocking { try redis.restart() }
                 try await waitUntil("the same request is granted") {

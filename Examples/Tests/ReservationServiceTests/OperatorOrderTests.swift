@@ -81,4 +81,22 @@ struct OperatorOrderTests {
             }
         }
     }
+
+    @Test("Of two whole returns only one succeeds, and a repeated hold then fails with its reservation")
+    func returnedOrder() async throws {
+        try await TestService.with { service in
+            let (buyer, poster) = (Buyer(), #"{"item":"poster"}"#)
+            let held = try await service.hold(poster, as: buyer, key: "cart")
+            _ = try await service.send(.POST, held.path() + "/confirm", as: buyer, key: "payment")
+            for (key, status) in [("first", 200), ("second", 409), ("first", 200)] {
+                let answer = try await service.admin(
+                    .POST, held.path(under: "/v1/admin") + "/return", key: key, body: #"{"reason":"torn"}"#)
+                #expect(answer.status == status, "\(answer.text)")
+            }
+            let again = try await service.hold(poster, as: buyer, key: "cart")
+            #expect(again.code == "already-returned")
+            let reservation = try #require(again.json["reservation"] as? [String: Any])
+            #expect(reservation["id"] as? String == held.id && reservation["state"] as? String == "returned")
+        }
+    }
 }

@@ -42,7 +42,7 @@ struct OwnDatabaseTests {
             .name("sh"), arguments: ["-c", line], output: .discarded, error: .string(limit: 1 << 16))
         #expect(result.terminationStatus.isSuccess && result.standardError.isEmpty, "\(result.standardError)")
         try await TestService.with(store: database, { $0.migrates = false }) { service in
-            let totals = try await service.shop.offer.service.inventory.totals(prefix: "")
+            let totals = try await service.shop.offer.service.inventory.totals(prefix: "", limit: 1_000)
             #expect(!totals.isEmpty)
         }
     }

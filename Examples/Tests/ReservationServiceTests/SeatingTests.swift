@@ -112,7 +112,7 @@ struct SeatingTests {
             _ = try await post(last.path() + "/partial-return", "4", Self.seats("C2"))
             let events = try await service.backend(.GET, "/v1/backend/events").json["events"] as? [[String: Any]] ?? []
             #expect(events.suffix(3).map { $0["exchange"] as? Bool } == [true, true, false])
-            let rows = try await service.admin(.GET, "/v1/admin/export?state=returned").text.split(
+            let rows = try await service.admin(.GET, "/v1/admin/export?state=replaced").text.split(
                 whereSeparator: \.isNewline)
             #expect(
                 rows.dropFirst().map { $0.split(separator: ",").suffix(3).joined(separator: " ") }.sorted() == [

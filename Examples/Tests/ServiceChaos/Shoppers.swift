@@ -29,7 +29,7 @@ struct Shoppers {
         }
         Console.print("batches of several items: \(mixedBatches), from \(crowds) crowds")
         let stock: [BucketState] = try await withThrowingTaskGroup(of: [BucketState].self) { group in
-            for item in Self.items { group.addTask { try await service.allBuckets(of: item.item) } }
+            for item in Self.items { group.addTask { try await service.availability(of: item.item) } }
             return try await group.reduce(into: []) { $0 += $1 }
         }
         let wrong = stock.filter { state in

@@ -35,9 +35,7 @@ final class LockObserver: Sendable {
 
     init(logger given: Logger?) {
         serviceLogger = given ?? Logger(label: "redis-locks")
-        var logger: Logger = serviceLogger
-        if given == nil { logger.logLevel = max(logger.logLevel, .warning) }
-        self.logger = logger
+        logger = given ?? .warnings(label: "redis-locks")
         let (stream, continuation) = AsyncStream.makeStream(
             of: EngineEvent.self, bufferingPolicy: .bufferingNewest(Self.backlog))
         events = continuation

@@ -38,8 +38,7 @@ extension EventFeed {
         if case .bookmark(let text) = start, Bookmark(text) == nil {
             throw .invalid("/from", "`from` is not a bookmark. Pass the unchanged bookmark of an event or a page.")
         }
-        let own: Logger = service.caller.telemetry.logger
-        var logger: Logger = own.handler is SwiftLogNoOpLogHandler ? locks.serviceLogger : own
+        var logger: Logger = service.caller.telemetry.givenLogger ?? locks.serviceLogger
         logger[metadataKey: "consumer"] = "\(name)"
         let keeper: BookmarkKeeper = BookmarkKeeper(
             feed: self, store: try service.caller.store(as: (any ConsumerStore).self), name: name, start: start,

@@ -209,8 +209,8 @@ public struct BucketState: Hashable, Sendable, Codable {
     public let capacity: Int
     /// The number of units in holds that are not confirmed yet.
     ///
-    /// This includes expired holds whose units have not been released yet. The sweeper releases them, and so does the
-    /// next request that finds too few units.
+    /// This includes expired holds whose units have not been released yet. The sweeper releases them, and without it a
+    /// read of the stock does, within a ``ReservationService/Configuration/sweepInterval``.
     public let held: Int
     /// The number of units in confirmed reservations.
     public let sold: Int
@@ -219,10 +219,14 @@ public struct BucketState: Hashable, Sendable, Codable {
     /// The greatest fencing token under which units of the bucket were held, or 0 if no request has used a token.
     public let fence: Int64
 
-    /// The number of units that can be reserved: `capacity - held - sold`.
+    /// Optional, so that the states that stores return are encoded without it.
+    var isOffSale: Bool?
+
+    /// The number of units that can be reserved: `capacity - held - sold`, clamped to the range of `Int`.
     ///
-    /// The result is clamped to the range of `Int`. The counters of a store never exceed that range.
-    public var available: Int { capacity.subtractingClamped(held).subtractingClamped(sold) }
+    /// In the results of `availability`, it is 0 for a night that is over. In the search for a stay, it is also 0 while the
+    /// item is closed or outside its ``SaleWindow``.
+    public var available: Int { isOffSale == true ? 0 : capacity.subtractingClamped(held).subtractingClamped(sold) }
 
     /// Creates a snapshot from a bucket's counters. You need this initializer only to implement a store.
     public init(bucket: Bucket, capacity: Int, held: Int, sold: Int, version: Int64, fence: Int64) {

@@ -30,7 +30,7 @@ public struct Line: Hashable, Sendable, Codable {
     /// Creates the lines for a stay of consecutive nights, one line for each night.
     ///
     /// ```swift
-    /// let stay = Line.stay("double-room", arrival: "2026-12-24", nights: 3)
+    /// let stay = Line.stay("double-room", arrival: "2031-12-24", nights: 3)
     /// let hold = try await service.reserve(stay, for: "guest-7", key: "click-1")
     /// ```
     ///
@@ -61,7 +61,7 @@ public struct Line: Hashable, Sendable, Codable {
     /// Creates the lines for a stay from its arrival to its departure, one line for each night.
     ///
     /// ```swift
-    /// let stay = Line.stay("double-room", arrival: "2026-12-24", departure: "2026-12-27")  // Three nights.
+    /// let stay = Line.stay("double-room", arrival: "2031-12-24", departure: "2031-12-27")  // Three nights.
     /// let hold = try await service.reserve(stay, for: "guest-7", key: "click-1")
     /// ```
     ///

@@ -112,26 +112,30 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
 /// held --extend, up to the hard deadline--> held
 /// held --cancel--> cancelled
 /// held --expire--> expired
+/// held --change--> replaced
+/// confirmed --exchange, or return in part--> replaced
 /// ```
 ///
 /// A `Reservation` value is a snapshot. To get the current state, call ``ReservationService/status(_:for:)``.
 public struct Reservation: Hashable, Sendable, Codable {
     /// The stage of a reservation's life cycle.
     ///
-    /// A ``held`` reservation can be confirmed, be cancelled or expire, and a ``confirmed`` one can be returned. The
-    /// other states are final.
+    /// A ``held`` reservation can be confirmed, be cancelled or expire, and a ``confirmed`` one can be returned. Both
+    /// can be replaced. The other states are final.
     public enum State: String, Hashable, Sendable, Codable, CaseIterable {
         /// The units are set aside until ``Reservation/expiresAt``.
         case held
         /// The reservation was confirmed, so its units are sold.
         case confirmed
-        /// The hold was cancelled before it was confirmed, or a change replaced it with another hold.
+        /// The hold was cancelled before it was confirmed.
         case cancelled
         /// The hold was not confirmed in time.
         case expired
-        /// The units were given back after the confirmation, or a partial return or an exchange replaced the
-        /// reservation.
+        /// All units were given back after the confirmation.
         case returned
+        /// A change, an exchange or a partial return has ended the reservation. The order goes on under
+        /// ``Reservation/replacedBy``. No store keeps this state: see ``Reservation/storedState``.
+        case replaced
     }
 
     /// The unique identifier of the reservation.
@@ -141,7 +145,14 @@ public struct Reservation: Hashable, Sendable, Codable {
     /// The reserved units, with one line for each bucket.
     public let lines: [Line]
     /// The reservation's state at the time when it was read.
-    public let state: State
+    public var state: State {
+        replacedBy != nil && (storedState == .cancelled || storedState == .returned) ? .replaced : storedState
+    }
+    /// The state as a store keeps it, and as it is encoded. You need it mainly to implement a store.
+    ///
+    /// It differs from ``state`` only for a replaced reservation, which is stored as `cancelled` if it was a hold, and as
+    /// `returned` if it was a sale.
+    public let storedState: State
     /// The time at which the hold expires unless it is confirmed or extended first, by the store's clock.
     public let expiresAt: Date
     /// The latest time to which the hold can be extended, by the store's clock.
@@ -171,6 +182,12 @@ public struct Reservation: Hashable, Sendable, Codable {
     /// Optional, so that a reservation which was encoded without it can be decoded.
     private var exchange: Bool?
 
+    private enum CodingKeys: String, CodingKey {
+        case id, holder, lines, expiresAt, hardDeadline, createdAt, resolvedAt, reference, replaces, replacedBy,
+            exchange
+        case storedState = "state"
+    }
+
     /// Whether a partial return or an exchange created this reservation, that is, it was never held and is not a late
     /// confirmation.
     var continuesSale: Bool { replaces != nil && replaces != id.replacement && hardDeadline <= createdAt }
@@ -180,8 +197,8 @@ public struct Reservation: Hashable, Sendable, Codable {
 
     /// Creates a reservation from stored values. You need this initializer only to implement a store.
     ///
-    /// ``reference``, ``replaces`` and ``replacedBy`` start as `nil`, and ``isExchange`` as `false`. Set them
-    /// afterwards if they apply.
+    /// `state` is the ``storedState``. ``reference``, ``replaces`` and ``replacedBy`` start as `nil`, and ``isExchange`` as
+    /// `false`. Set them afterwards if they apply.
     public init(
         id: ReservationID, holder: String, lines: [Line], state: State, expiresAt: Date, hardDeadline: Date,
         createdAt: Date, resolvedAt: Date?
@@ -189,7 +206,7 @@ public struct Reservation: Hashable, Sendable, Codable {
         self.id = id
         self.holder = holder
         self.lines = lines
-        self.state = state
+        storedState = state
         self.expiresAt = expiresAt
         self.hardDeadline = hardDeadline
         self.createdAt = createdAt
@@ -220,7 +237,7 @@ public struct Reservation: Hashable, Sendable, Codable {
     /// Returns a copy that expires at another time.
     package func held(until time: Date) -> Reservation {
         Reservation(
-            id: id, holder: holder, lines: lines, state: state, expiresAt: time, hardDeadline: hardDeadline,
+            id: id, holder: holder, lines: lines, state: storedState, expiresAt: time, hardDeadline: hardDeadline,
             createdAt: createdAt, resolvedAt: resolvedAt
         ).linked(like: self)
     }

@@ -101,7 +101,7 @@ extension ReservationError {
         case .buyerLimit(let limit, let current):
             ReservationError(
                 .buyerLimit(item: item, limit: limit, current: current),
-                "The request would exceed the limit of \(limit) per buyer for \(item); this holder already has \(current).",
+                "The request would exceed the limit of \(limit) per buyer for \(item); this holder's holds and sales have \(current).",
                 attempts: attempts)
         }
     }
@@ -235,13 +235,23 @@ extension ReservationError {
             switch reservation.state {
             case .held: (.notConfirmed, "is not confirmed yet")
             case .confirmed: (.alreadyConfirmed(at: time), "is already confirmed")
-            case .cancelled: (.alreadyCancelled(at: time), "was already cancelled")
+            case .cancelled, .replaced: (.alreadyCancelled(at: time), "was already cancelled")
             case .expired: (.holdExpired(at: time), "was not confirmed in time")
             case .returned: (.alreadyReturned(at: time), "was already returned")
             }
         return ReservationError(
             code, "Reservation \(reservation.id) \(message), so the operation \"\(operation)\" is not possible.",
             attempts: attempts)
+    }
+
+    /// Refuses a repeated request that promises a hold, because `last`, the end of its order, has no units any more.
+    static func ended(_ repeated: Reservation, as last: Reservation) -> ReservationError {
+        var error = ReservationError(
+            conflict(last, "", attempts: 1).code,
+            "The request with this idempotency key has already taken effect, for reservation \(repeated.id), and its order is "
+                + "\(last.state.rawValue) now. For a new hold, use a new key.", attempts: 1)
+        error.repeated = [repeated]
+        return error
     }
 
     /// Converts a store's error.

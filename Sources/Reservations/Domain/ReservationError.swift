@@ -297,6 +297,13 @@ public struct ReservationError: Error, Sendable {
     /// The buyer has changed the cart, so apply the payment to this hold **only if what was paid for the old hold covers it**.
     /// After `sold`, refund the difference, once. Otherwise ask again after ``retryAfter``.
     public internal(set) var heldSuccessor: ReservationID?
+    /// The reservation of an earlier call with the same idempotency key, if this error says that its order has ended since.
+    /// Otherwise it is `nil`.
+    ///
+    /// That request did take effect, so you can still apply a payment to this id and get a verdict. A new hold needs a new key.
+    public var reservation: Reservation? { repeated.first }
+    /// An array keeps the error small, for which each async frame has room.
+    var repeated: [Reservation] = []
     /// For each shortfall of a change or an exchange, the units of its bucket that the buyer already has.
     var keptUnits: [Int] = []
     /// Whether the request stayed in its waiting line although this call ended, for example because another task waits

@@ -82,7 +82,7 @@ enum EnglishSentences {
             "We could not find \(requested) seats together. The largest block has \(largest), and the total number of free seats is \(available)."
         case .buyerLimit(let item, let limit, let current):
             "\"\(item)\" is limited to \(limit) per buyer."
-                + (current > 0 ? " You already have \(current)." : "")
+                + (current > 0 ? " Your reservations already include \(current), confirmed or not." : "")
         case .holderActive: "This buyer still has a hold or a waiting request, and cannot be erased until it ends."
         case .notFound: "There is no such reservation."
         case .idempotencyKeyReused: "This request was already sent with different details. Please start again."
@@ -207,7 +207,7 @@ enum KoreanSentences {
         case .noSeatsTogether(_, let requested, let largest, let available):
             "붙어 있는 \(requested)석이 없습니다. 남은 \(available)석 중 최대 \(largest)석이 붙어 있습니다."
         case .buyerLimit(let item, let limit, let current):
-            "'\(item)' 상품은 1인당 \(limit)개까지 예약할 수 있습니다." + (current > 0 ? " 이미 \(current)개를 예약하셨습니다." : "")
+            "'\(item)' 상품은 1인당 \(limit)개까지 예약할 수 있습니다." + (current > 0 ? " 확정 전인 예약을 포함해 이미 \(current)개가 있습니다." : "")
         case .holderActive: "진행 중인 예약이나 대기 요청이 끝난 뒤에 구매자 정보를 삭제할 수 있습니다."
         case .notFound: "해당 예약을 찾을 수 없습니다."
         case .idempotencyKeyReused: "같은 요청 번호가 다른 내용으로 이미 사용되었습니다. 처음부터 다시 진행해 주세요."

@@ -27,8 +27,8 @@ public struct Inventory: Sendable {
     ///
     /// - Parameters:
     ///   - levels: the new capacities, with at most one level for each bucket. Buckets that do not exist are created.
-    ///   - terms: the new terms, with at most one entry for each item. They replace the item's terms as a whole, but do
-    ///     not reopen a closed item.
+    ///   - terms: the new terms, with at most one entry for each item. They keep the values that they do not give, as
+    ///     ``ItemTerms`` explains, and do not reopen a closed item.
     ///   - actor: who changes the stock, and optionally why. The ledger records this text.
     ///   - dryRun: whether to only report what would happen, without changing anything.
     /// - Returns: the buckets that were created or got a different capacity, in the order of `levels`. If the call was
@@ -37,7 +37,8 @@ public struct Inventory: Sendable {
     ///   - ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if a capacity is less than the number of
     ///     held and sold units.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the actor, a level or an item's terms are invalid, a bucket
-    ///     or item appears twice, two seats would share a location, or the call exceeds ``maximumLevels``. The names of
+    ///     or item appears twice, two seats would share a location, an item's first locations leave out a seat on
+    ///     sale, terms give no value for an item that has some, or the call exceeds ``maximumLevels``. The names of
     ///     new buckets must follow the rules of ``ReservationService/restock(_:by:actor:key:)``. For an invalid
     ///     element, the flaw's pointer is `/levels/INDEX` or `/terms/INDEX`.
     @discardableResult
@@ -51,8 +52,10 @@ public struct Inventory: Sendable {
         return try await caller.withDeadline("set-stock", isLimited: false) { () async throws(ReservationError) in
             let start = caller.clock.now
             try await checkNames(of: update)
-            let (outcome, retry) = try await write(terms, refusal: \StockLevelOutcome.refusal) {
-                () async throws(StoreError) in
+            let (outcome, retry) = try await TermsWriter(caller: caller, store: store, terms: terms).write(
+                refusal: \StockLevelOutcome.refusal
+            ) {
+                (terms) async throws(StoreError) in
                 try await store.setStock(levels, terms: terms, actor: actor, dryRun: dryRun)
             }
             if retry.wasInDoubt, !dryRun, outcome.refusal != nil {
@@ -102,15 +105,17 @@ public struct Inventory: Sendable {
         try update.check()
         let details = counts.sorted { $0.bucket < $1.bucket }.flatMap { [$0.bucket.item, "\($0.onHand)"] }
         let request = RequestKey(caller: "stocktake", key: key, operation: "count", about: [], details)
-        let stocktake = Stocktake(
-            counts: counts, levels: levels, terms: terms, actor: actor, request: request, isDryRun: dryRun)
         return try await caller.withDeadline("count-stock", isLimited: false) { () async throws(ReservationError) in
             let start = caller.clock.now
             try await checkNames(of: update)
             let wasKnown = try await dryRun ? true : caller.isKnown(request)
-            let (outcome, retry) = try await write(terms, refusal: \StocktakeOutcome.refusal) {
-                () async throws(StoreError) in
-                try await store.count(stocktake)
+            let (outcome, retry) = try await TermsWriter(caller: caller, store: store, terms: terms).write(
+                refusal: \StocktakeOutcome.refusal
+            ) {
+                (terms) async throws(StoreError) in
+                try await store.count(
+                    Stocktake(
+                        counts: counts, levels: levels, terms: terms, actor: actor, request: request, isDryRun: dryRun))
             }
             if retry.wasInDoubt, !dryRun, !levels.isEmpty, case .belowCommitments = outcome {
                 throw retry.inconclusive(because: "More units are held or sold now than these capacities allow.")
@@ -130,32 +135,22 @@ public struct Inventory: Sendable {
         }
     }
 
-    /// Calls the store until its answer is final, and reports an item that has changed as the caller's mistake.
-    private func write<Outcome>(
-        _ terms: [ItemTerms], refusal: (Outcome) -> Refusal?, _ body: () async throws(StoreError) -> Outcome
-    ) async throws(ReservationError) -> (Outcome, Retry) {
-        var retry = caller.makeRetry()
-        var detail: StoreError.Detail?
-        let result = await retry.run(refusal: refusal) { _ in
-            let result = await Result<Outcome, StoreError>(body)
-            detail = result.error?.detail
-            return result
-        }
-        if case .itemChanged(let index) = detail, !retry.wasInDoubt {
-            throw .invalid(
-                "/terms/\(index)/ifUnchanged", "\(terms[index].item) has changed since you read it. Read it again.")
-        }
-        return (try result.mapError(retry.explain).get(), retry)
-    }
-
     private func checkNames(of update: StockUpdate) async throws(ReservationError) {
         if let flaw = try await service.names.flaw(among: update.buckets, through: caller) {
             throw .invalid(update.pointer(to: flaw.index), flaw.wording)
         }
         let halls: [(item: String, indices: [Int])] = update.locatedItems
         let seats: [[Seat]] = try await BulkReader(withinCallOf: caller).seats(ofItems: halls.map(\.item))
+        let surveyed: Set<Bucket> = update.surveyedItems
+        var new: [(item: String, indices: [Int])] = []
         for (hall, stored) in zip(halls, seats) {
             try update.checkLocations(of: hall.item, at: hall.indices, stored: stored)
+            if stored.allSatisfy({ $0.location == nil }), !surveyed.contains(.counted(hall.item)) { new.append(hall) }
+        }
+        guard !new.isEmpty else { return }
+        let levels: [Bucket: [StockLevel]] = Dictionary(grouping: update.levels) { .counted($0.bucket.item) }
+        for (hall, stored) in zip(new, try await BulkReader(withinCallOf: caller).states(ofItems: new.map(\.item))) {
+            try StockUpdate.checkFirstLayout(levels[.counted(hall.item)] ?? [], at: hall.indices[0], stored: stored)
         }
     }
 
@@ -166,7 +161,8 @@ public struct Inventory: Sendable {
         return .belowCommitments(line.bucket, committed: line.quantity, attempts: attempts)
     }
 
-    /// - Parameter earlier: the same change under another caller's key. If the store remembers that key, it is repeated instead.
+    /// - Parameter earlier: the same change under the actor's key, as 0.10.0 stores it. If the store has that key, it is
+    ///   repeated instead.
     func restock(_ change: StockChange, orRepeat earlier: StockChange) async throws(ReservationError) -> BucketState {
         try await caller.withDeadline("restock") { () async throws(ReservationError) in
             let start = caller.clock.now
@@ -242,7 +238,7 @@ public struct Inventory: Sendable {
     /// Reads the seats of an item with their stored locations.
     ///
     /// The store must conform to ``SeatingStore``. To find out which seats are free, use
-    /// ``ReservationService/allBuckets(of:)``.
+    /// ``ReservationService/availability(of:after:limit:)``.
     ///
     /// - Parameter item: the name of the item.
     /// - Returns: all seats of the item, in no particular order. The array is empty if the item has no seats.
@@ -311,7 +307,7 @@ public struct Inventory: Sendable {
     /// - Returns: the totals, sorted by name. A page with fewer than `limit` items is the last one.
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the limit is invalid, or a text could not be part of a
     ///   name. It can also throw the common errors that ``ReservationService`` lists.
-    public func totals(prefix: String, after: String? = nil, before: String? = nil, limit: Int = 1000)
+    public func totals(prefix: String, after: String? = nil, before: String? = nil, limit: Int)
         async throws(ReservationError) -> [ItemTotals]
     {
         guard (1...Self.maximumTotals).contains(limit) else {
@@ -333,7 +329,7 @@ public struct Inventory: Sendable {
         async throws(ReservationError) -> [ItemTotals]
     {
         let store = try caller.store(as: (any InventoryStore).self)
-        let totals = try await caller.query("totals") { () async throws(StoreError) in try await read(store) }
+        let totals = try await service.sweeps.query("totals") { () async throws(StoreError) in try await read(store) }
         return totals.sorted { $0.item.utf8.lexicographicallyPrecedes($1.item.utf8) }
     }
 }

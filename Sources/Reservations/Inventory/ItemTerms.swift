@@ -5,7 +5,9 @@
 /// try await service.inventory.set(terms: [terms], actor: "box office")
 /// ```
 ///
-/// New terms replace an item's previous terms as a whole.
+/// What you do not give is kept: the limit, each attribute, and each bound of the window. To remove one of them, read the
+/// terms with ``Inventory/items()``, change that value, and set it. Such terms replace the stored ones as a whole, as do
+/// those of ``ifUnchanged(from:seats:)``.
 public struct ItemTerms: Sendable, Hashable {
     /// The name of the item to which the terms apply.
     public var item: String
@@ -21,14 +23,27 @@ public struct ItemTerms: Sendable, Hashable {
     /// The period in which the item is on sale.
     public var window: SaleWindow
     package var condition: ItemCondition?
+    var origin: Origin = Origin()
+
+    /// Whether terms were read from a store. That does not make them differ from others.
+    struct Origin: Hashable {
+        var isStore: Bool = false
+
+        static func == (left: Origin, right: Origin) -> Bool { true }
+        func hash(into hasher: inout Hasher) {}
+    }
+
+    /// Whether a missing value means that there is none, and not that the stored one is kept.
+    var isComplete: Bool { origin.isStore || condition != nil }
+    var isEmpty: Bool { limitPerBuyer == nil && attributes.isEmpty && window == SaleWindow() }
 
     /// Creates the terms of an item.
     ///
     /// - Parameters:
     ///   - item: the name of the item.
-    ///   - limitPerBuyer: the maximum number of units that one holder may have, or `nil` for no limit.
+    ///   - limitPerBuyer: the maximum number of units that one holder may have. With `nil`, the item keeps its limit, if any.
     ///   - attributes: your application's own data about the item.
-    ///   - window: the period in which the item is on sale. By default, it is always on sale.
+    ///   - window: the period in which the item is on sale. An item without a window is always on sale.
     public init(
         _ item: String, limitPerBuyer: Int? = nil, attributes: [String: String] = [:], window: SaleWindow = SaleWindow()
     ) {
@@ -54,6 +69,15 @@ public struct ItemTerms: Sendable, Hashable {
         conditional.condition = ItemCondition(terms, seats: seats)
         return conditional
     }
+
+    /// Takes each value that these terms do not give from `stored`.
+    func completed(from stored: ItemTerms) -> ItemTerms {
+        let window = SaleWindow(
+            opensAt: window.opensAt ?? stored.window.opensAt, closesAt: window.closesAt ?? stored.window.closesAt)
+        return ItemTerms(
+            item, limitPerBuyer: limitPerBuyer ?? stored.limitPerBuyer,
+            attributes: stored.attributes.merging(attributes) { _, given in given }, window: window)
+    }
 }
 
 /// The stored terms of an item and whether it is closed, as ``Inventory/items()`` returns them.
@@ -71,7 +95,9 @@ public struct ItemState: Sendable, Hashable {
     ///   - terms: the item's terms.
     ///   - isClosed: whether the item is closed.
     public init(terms: ItemTerms, isClosed: Bool) {
-        self.terms = terms
+        var stored: ItemTerms = terms
+        stored.origin.isStore = true
+        self.terms = stored
         self.isClosed = isClosed
     }
 }

@@ -4,7 +4,7 @@ public struct ItemTotals: Sendable, Hashable, Codable {
     public let item: String
     /// The total number of units, including those that are held and sold.
     public let capacity: Int
-    /// The number of held units. A hold that has expired counts until the sweeper has ended it.
+    /// The number of held units. A hold that has expired may count until the next sweep.
     public let held: Int
     /// The number of sold units.
     public let sold: Int

@@ -60,6 +60,32 @@ struct StockUpdate {
         }
     }
 
+    /// The items whose seats the caller has read, and so leaves without a location on purpose.
+    var surveyedItems: Set<Bucket> {
+        Set(terms.filter { $0.condition?.includesSeats == true }.map { .counted($0.item) })
+    }
+
+    /// Checks that an item's first locations cover all seats on sale. From then on, no seat is placed by its label.
+    ///
+    /// - Parameter levels: all levels of that item in this call.
+    static func checkFirstLayout(_ levels: [StockLevel], at index: Int, stored: [BucketState]) throws(ReservationError)
+    {
+        var missing = Set(stored.filter { $0.capacity > 0 }.map(\.bucket))
+        for level in levels {
+            if level.location == nil, level.capacity > 0 {
+                missing.insert(level.bucket)
+            } else {
+                missing.remove(level.bucket)
+            }
+        }
+        let seats: [Bucket] = missing.filter { $0.kind == .seat }
+        guard let first = seats.min() else { return }
+        throw .invalid(
+            "/levels/\(index)",
+            "The first layout of \(first.item) leaves out \(seats.count) seat(s) on sale, such as \(first.label), which would never "
+                + "be offered as best seats. Give all seats their locations in one call.")
+    }
+
     private func checkTerms() throws(ReservationError) {
         var seen: Set<Bucket> = []
         for (index, terms) in terms.enumerated() {
@@ -69,13 +95,20 @@ struct StockUpdate {
             guard seen.insert(item).inserted else {
                 throw .invalid(pointer, "The terms of \(item) are listed twice. Remove one of the entries.")
             }
-            guard (1...item.maximumCapacity).contains(terms.limitPerBuyer ?? 1) else {
-                throw .invalid(pointer, "The limit per buyer of \(item) must be from 1 to \(item.maximumCapacity).")
-            }
-            if let flaw = terms.window.flaw { throw .invalid(pointer, "The sale of \(item) \(flaw).") }
-            guard terms.attributes.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= 4_096 else {
-                throw .invalid(pointer, "The attributes of \(item) can have at most 4,096 bytes in total.")
-            }
+            if let flaw = terms.flaw { throw .invalid(pointer, flaw) }
         }
+    }
+}
+
+extension ItemTerms {
+    /// What is wrong with the values, or `nil` if they are valid.
+    var flaw: String? {
+        let maximum: Int = Bucket.counted(item).maximumCapacity
+        guard (1...maximum).contains(limitPerBuyer ?? 1) else {
+            return "The limit per buyer of \(item) must be from 1 to \(maximum)."
+        }
+        if let flaw = window.flaw { return "The sale of \(item) \(flaw)." }
+        guard attributes.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) > 4_096 else { return nil }
+        return "The attributes of \(item) can have at most 4,096 bytes in total."
     }
 }

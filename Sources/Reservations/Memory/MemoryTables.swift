@@ -115,7 +115,7 @@ package struct MemoryTables: Sendable {
         let own = reservations.filter { $0.value.belongs(to: holder) }
         for (id, old) in own {
             reservations[id] = Reservation(
-                id: id, holder: pseudonym, lines: old.lines, state: old.state, expiresAt: old.expiresAt,
+                id: id, holder: pseudonym, lines: old.lines, state: old.storedState, expiresAt: old.expiresAt,
                 hardDeadline: old.hardDeadline, createdAt: old.createdAt, resolvedAt: old.resolvedAt
             ).linked(like: old)
         }

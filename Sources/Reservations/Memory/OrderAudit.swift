@@ -37,11 +37,11 @@ struct OrderAudit {
             return new.replaces != nil && (old?.replacedBy != new.id || !new.belongs(to: old?.holder))
         case .deadline: return changed.map { new.hardDeadline > $0.hardDeadline } ?? false
         case .partialReturn:
-            return old?.state == .returned && !new.isExchange
+            return old?.storedState == .returned && !new.isExchange
                 && new.lines.subtracting(old?.lines ?? []).contains { $0.quantity > 0 }
         case .buyerLimit:
             return new.seen(at: now).isLive && new.lines.contains { exceeds($0.bucket.item, new, after: changed) }
-        case .exchange: return new.isExchange && (old?.state != .returned || old?.reference != new.reference)
+        case .exchange: return new.isExchange && (old?.storedState != .returned || old?.reference != new.reference)
         case .saleWindow:
             return new.lines.subtracting(changed?.lines ?? []).contains { line in
                 guard line.quantity > 0, let row = tables.items[.counted(line.bucket.item)] else { return false }

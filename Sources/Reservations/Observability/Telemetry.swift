@@ -1,6 +1,7 @@
 import Logging
 import Metrics
 import Reactor
+import RedisLocks
 import Tracing
 
 /// Logs, metrics, spans and the application's observer. Log messages are constant. Their metadata has no holder and no
@@ -11,6 +12,8 @@ final class Telemetry: Sendable {
     private static let ownOperations: Set<String> = ["sweep", "forget", "consume", "events"]
 
     let logger: Logger
+    /// `nil` if the application has passed none.
+    let givenLogger: Logger?
     private let observer: (any ReservationObserver)?
     private let clock: RuntimeClock
     private let metrics = ReservationMetrics()
@@ -19,9 +22,10 @@ final class Telemetry: Sendable {
     private let nextBlockedWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
     private let nextFallbackWarning: OutlinedMutex<ContinuousClock.Instant?> = OutlinedMutex(nil)
 
-    init(logger: Logger, observer: (any ReservationObserver)?, clock: RuntimeClock) {
+    init(logger: Logger?, observer: (any ReservationObserver)?, clock: RuntimeClock) {
         self.clock = clock
-        self.logger = logger
+        givenLogger = logger
+        self.logger = logger ?? .warnings(label: "reservations")
         self.observer = observer
     }
 

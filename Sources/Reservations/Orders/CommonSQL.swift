@@ -6,9 +6,14 @@ extension Reservation.State {
         switch self {
         case .held: "r.state = 'held' AND r.expires_at > \(now)"
         case .expired: "(r.state = 'expired' OR r.state = 'held' AND r.expires_at <= \(now))"
-        case .confirmed, .cancelled, .returned: "r.state = '\(rawValue)'"
+        case .confirmed: "r.state = 'confirmed'"
+        case .cancelled, .returned: "r.state = '\(rawValue)' AND r.replaced_by IS NULL"
+        case .replaced: "r.state IN ('cancelled', 'returned') AND r.replaced_by IS NOT NULL"
         }
     }
+
+    /// The values of the column `state` under which the index has the resolved reservations of this state.
+    package var storedNames: [String] { (self == .replaced ? [.cancelled, .returned] : [self]).map(\.rawValue) }
 }
 
 extension OrderFinding {

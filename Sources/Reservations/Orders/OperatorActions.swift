@@ -43,14 +43,16 @@ public struct OperatorActions: Sendable {
 
     /// Returns all units of any holder's confirmed reservation to the stock.
     ///
-    /// The call is idempotent: it also succeeds if the reservation was returned before. It does not refund the payment.
+    /// The call behaves like ``ReservationService/giveBack(_:for:key:)``, and shares its idempotency keys.
     ///
-    /// - Parameter id: the id of the confirmed reservation.
+    /// - Parameters:
+    ///   - id: the id of the confirmed reservation.
+    ///   - key: the idempotency key of this return. Pass one if you refund after the call.
     /// - Returns: the reservation in the state `returned`.
     /// - Throws: the same errors as ``ReservationService/giveBack(_:for:key:)``.
     @discardableResult
-    public func giveBack(_ id: ReservationID) async throws(ReservationError) -> Reservation {
-        try await resolve(.return, id, key: nil)
+    public func giveBack(_ id: ReservationID, key: String? = nil) async throws(ReservationError) -> Reservation {
+        try await resolve(.return, id, key: key)
     }
 
     /// Returns some units of any holder's confirmed reservation to the stock, in one transaction.

@@ -8,15 +8,20 @@ struct OrderHistory {
         guard let given = try await read(id) else { throw .notFound(attempts: 1) }
         var history: [Reservation] = [given]
         while let earlier = try await predecessor(of: history[history.count - 1]) { history.append(earlier) }
-        history.reverse()
-        while let later = try await successor(of: history[history.count - 1]) { history.append(later) }
-        return history
+        return try await history.reversed() + following(given)
+    }
+
+    /// Returns the later reservations of its order, oldest first.
+    func following(_ reservation: Reservation) async throws(ReservationError) -> [Reservation] {
+        var later: [Reservation] = []
+        while let next = try await successor(of: later.last ?? reservation) { later.append(next) }
+        return later
     }
 
     /// A store need not link a late sale with its hold, because each id follows from the other.
     private func predecessor(of reservation: Reservation) async throws(ReservationError) -> Reservation? {
         if let id = reservation.replaces { return try await read(id) }
-        guard reservation.state == .confirmed || reservation.state == .returned else { return nil }
+        guard reservation.state == .confirmed || reservation.storedState == .returned else { return nil }
         return try await read(reservation.id.replacement)
     }
 

@@ -32,7 +32,8 @@ public protocol OrderStore: ReservationStore {
     /// Reads a page of the reservations that match a query.
     ///
     /// - Parameters:
-    ///   - query: the conditions that a reservation must meet.
+    ///   - query: the conditions that a reservation must meet. Its state is a ``Reservation/state``, so `replaced` matches
+    ///     the cancelled and returned rows that have a successor, and those two states do not.
     ///   - last: the id below which the page begins, or `nil` to begin with the greatest id.
     ///   - limit: the maximum number of reservations to return.
     /// - Returns: the matching reservations whose ids are less than `last`, in descending order of their ids.

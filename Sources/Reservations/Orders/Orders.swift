@@ -19,18 +19,20 @@ public struct Orders: Sendable {
 
     /// Replaces a hold with one that has different lines, in one transaction.
     ///
-    /// The old hold is cancelled, and the new one expires when the old one would have. If the change is refused, the
-    /// buyer keeps the old hold. Only the additional units have to be free and on sale.
+    /// The old hold gets the state `replaced`, and the new one expires when the old one would have. If the change is
+    /// refused, the buyer keeps the old hold. Only the additional units have to be free and on sale. If the hold already
+    /// has these lines, the call returns it, and stores no key.
     ///
     /// The call is idempotent: if you repeat it with the same id and key, it returns the reservation that the first
-    /// call created.
+    /// call created. If the order has expired, or was cancelled or returned since, it throws that state's error, which has
+    /// ``ReservationError/reservation``.
     ///
     /// - Parameters:
     ///   - id: the id of the hold to replace.
     ///   - lines: the complete new cart, including the lines that the buyer keeps.
     ///   - holder: the buyer who owns the hold.
     ///   - key: the idempotency key of this change.
-    /// - Returns: the new hold, which has **a new id**.
+    /// - Returns: the hold with these lines. It has **a new id** if the lines have changed.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
     ///   - ``ReservationError/Code/outOfStock(_:)``,
     ///     ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)`` or
@@ -44,7 +46,7 @@ public struct Orders: Sendable {
     ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used to change this hold to different lines.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid or exceeds a limit, or if the change
-    ///     adds units of an item that has a waiting line.
+    ///     adds a night that is over, or units of an item that has a waiting line.
     public func change(
         _ id: ReservationID, to lines: [Line], for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -53,8 +55,10 @@ public struct Orders: Sendable {
         return try await caller.withDeadline("change") { () async throws(ReservationError) in
             // A reservation's lines never change, so this check is still valid in the later transaction.
             let old = try await resolver.existing(id, holder: holder)
+            // A new id would make a payment that is on its way miss the hold.
+            if old.state == .held, Set(old.lines) == Set(cart.lines) { return old }
             let request = Self.request("change", of: old, cart, key: key)
-            if let refusal = refusal ?? waitingLineRefusal(of: cart, after: old), try await !caller.isKnown(request) {
+            if let refusal = refusal ?? refusalOfNewUnits(in: cart, after: old), try await !caller.isKnown(request) {
                 throw refusal
             }
             return try await replace(old, by: cart, isReturn: false, actor: holder, request)
@@ -63,7 +67,7 @@ public struct Orders: Sendable {
 
     /// Exchanges the units of a confirmed reservation for other units, in one transaction.
     ///
-    /// The old reservation is returned, and the new one is confirmed at once. If the exchange is refused, the buyer
+    /// The old reservation is replaced, and the new one is confirmed at once. If the exchange is refused, the buyer
     /// keeps the old units. An item's limit for each buyer counts only what the buyer has afterwards. The call involves
     /// no payment, so call it from your backend once you have settled any difference in price.
     ///
@@ -92,7 +96,7 @@ public struct Orders: Sendable {
     ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used for a different exchange of this order.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid or exceeds a limit, if `lines` has no
-    ///     new unit, or if a new unit belongs to an item that has a waiting line.
+    ///     new unit, or if a new unit is a night that is over or belongs to an item that has a waiting line.
     public func exchange(
         _ id: ReservationID, to lines: [Line], for holder: String, key: String
     ) async throws(ReservationError) -> Reservation {
@@ -122,7 +126,7 @@ public struct Orders: Sendable {
                         "An exchange must add at least one new seat or unit. To give up units, return them instead.",
                         korean: "교환하려면 지금 예약에 없는 좌석이나 상품을 선택해 주세요.")
                 }
-                if let refusal = waitingLineRefusal(of: cart, after: old) { throw refusal }
+                if let refusal = refusalOfNewUnits(in: cart, after: old) { throw refusal }
             }
             return try await resolver.run(.exchange, on: old.id, seats: cart.seats, kept: old.lines) {
                 (id) async throws(StoreError) in
@@ -134,14 +138,13 @@ public struct Orders: Sendable {
         }
     }
 
-    /// Refuses additional units of an item that has a waiting line, so that a change or an exchange cannot bypass the
-    /// queue.
-    private func waitingLineRefusal(of cart: Cart, after old: Reservation) -> ReservationError? {
-        for line in cart.lines.subtracting(old.lines)
-        where line.quantity > 0 && caller.configuration.strategy(for: Cart(trusted: [line])).line != nil {
+    /// Refuses a further night that is over, and further units of an item whose waiting line the call would bypass.
+    private func refusalOfNewUnits(in cart: Cart, after old: Reservation) -> ReservationError? {
+        let added: [Line] = cart.lines.subtracting(old.lines).filter { $0.quantity > 0 }
+        for line in added where caller.configuration.strategy(for: Cart(trusted: [line])).line != nil {
             return .hasLine(line.bucket.item)
         }
-        return nil
+        return caller.pastNights.refusal(of: added)
     }
 
     private func cart(of lines: [Line]) throws(ReservationError) -> (Cart, refusal: ReservationError?) {
@@ -161,7 +164,7 @@ public struct Orders: Sendable {
 
     /// Returns some units of a confirmed reservation to the stock, in one transaction.
     ///
-    /// The old reservation gets the state `returned`, and a new confirmed reservation has the remaining units. The call
+    /// The old reservation gets the state `replaced`, and a new confirmed reservation has the remaining units. The call
     /// does not refund the payment. Refund the units only if the call succeeds.
     ///
     /// The call is idempotent, and its key is valid for all ids of the order, also across exchanges. A repeated call
@@ -270,9 +273,8 @@ public struct Orders: Sendable {
     /// print(history[0].createdAt, history[history.count - 1].state)  // When the order began, and what has become of it.
     /// ```
     ///
-    /// A reservation that was replaced looks cancelled, returned or expired, so only the last one shows the order's state.
-    /// An expired hold and its late sale are two elements. The call works with any ``ReservationStore``, and reads the
-    /// reservations one by one.
+    /// The last one has the order's state. An expired hold and its late sale are two elements. The call works
+    /// with any ``ReservationStore``, and reads the reservations one by one.
     ///
     /// - Parameters:
     ///   - id: the id of any reservation of the order.

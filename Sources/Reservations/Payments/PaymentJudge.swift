@@ -47,8 +47,8 @@ struct PaymentJudge {
             case .notFound: throw .notFound(attempts: 1)
             case .notExpired(let reservation): found = reservation
             }
-            switch found.state {
-            case .cancelled:
+            switch found.storedState {
+            case .cancelled, .replaced:
                 guard let next = found.replacedBy else { return .refused(isChanged ? .changed : .cancelled) }
                 last = PaymentRefusal(reference: payment.reference, id: next, holder: payment.holder)
             case .confirmed, .returned:

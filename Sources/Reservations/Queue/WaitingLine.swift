@@ -53,15 +53,16 @@ public final class WaitingLine: Service, Sendable {
     ///   - queue: The queue that keeps the requests in order. All processes must use the same queue.
     ///   - locks: The lock client that elects the owner of each partition.
     ///   - configuration: The number of partitions, the limits and the timeouts.
-    ///   - logger: The logger for changes of ownership and for failures. By default, nothing is logged.
+    ///   - logger: The logger for changes of ownership and for failures. By default, warnings and errors go to swift-log.
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if a value in `configuration` is out of range.
     public convenience init(
         store: any QueueingReservationStore, queue: any ReservationQueue, locks: RedisLocks,
         configuration: Configuration = Configuration(),
-        logger: Logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
+        logger: Logger? = nil
     ) throws(ReservationError) {
         try self.init(
-            store: store, queue: queue, locks: locks, configuration: configuration, logger: logger,
+            store: store, queue: queue, locks: locks, configuration: configuration,
+            logger: logger ?? .warnings(label: "reservations"),
             now: { ContinuousClock.now })
     }
 

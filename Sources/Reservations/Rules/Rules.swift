@@ -24,7 +24,10 @@ package struct Rules {
         if didOverflow ? change.delta < 0 : capacity < committed { return .belowCommitments(committed: committed) }
         if didOverflow || capacity > change.bucket.maximumCapacity { return .aboveMaximum }
         try rows.post([Move(bucket: change.bucket, kind: .stock, capacity: change.delta)], of: nil, actor: change.actor)
-        try remember(change.request, .bucket(change.bucket))
+        // Keys are deleted by age, and a delivery must never count again.
+        if let request = change.request {
+            try rows.write(RequestRow(request, .bucket(change.bucket), since: .distantFuture))
+        }
         return .done(try state(of: change.bucket))
     }
 
@@ -112,7 +115,7 @@ package struct Rules {
         let found = stored.seen(at: rows.now)
         if resolution.hasPaid(for: found) { return .repeated(found) }
         let state: Reservation.State
-        switch (resolution.kind, found.state) {
+        switch (resolution.kind, found.storedState) {
         case (.confirm, .held): state = .confirmed
         case (.cancel, .held): state = .cancelled
         case (.return, .confirmed): state = .returned
@@ -224,7 +227,7 @@ package struct Rules {
     }
 
     private func write(_ ended: Reservation, actor: String) throws {
-        try rows.post(ended.lines.map { Move($0, to: ended.state) }, of: ended.id, actor: actor)
+        try rows.post(ended.lines.map { Move($0, to: ended.storedState) }, of: ended.id, actor: actor)
         try rows.update(ended)
     }
 

@@ -112,6 +112,7 @@ extension Move {
         case .cancelled: self.init(bucket: bucket, kind: .cancel, held: -quantity)
         case .expired: self.init(bucket: bucket, kind: .expire, held: -quantity)
         case .returned: self.init(bucket: bucket, kind: .return, sold: -quantity)
+        case .replaced: preconditionFailure("No reservation is stored as replaced.")
         }
     }
 }

@@ -84,7 +84,13 @@ extension ReservationService {
         /// - ``Ticket/reservation()`` and ``Ticket/updates``, which wait for a request's turn
         /// - the wait for new events in an ``EventFeed``, although the limit applies to each of its reads
         public var timeout: Duration?
-        /// How long ``ReservationService/run()`` pauses between two sweeps for expired holds.
+        /// Whether buyers can reserve nights that are over in every time zone.
+        ///
+        /// The default is `false`, so the first night on sale is yesterday's by UTC. Set it to `true` in a service with
+        /// which your staff enters earlier stays.
+        public var allowsPastNights: Bool = false
+        /// How long ``ReservationService/run()`` pauses between two sweeps for expired holds. If that method is not
+        /// running, reads of the stock sweep at most this often.
         ///
         /// The value must be from 100 milliseconds to 1 hour. The default is 1 second.
         public var sweepInterval: Duration = .seconds(1)
@@ -94,7 +100,8 @@ extension ReservationService {
         /// because a repeated request could otherwise create a second hold beside the first. The default is 7 days.
         ///
         /// An ``OrderStore`` keeps the key of a confirmation permanently. Any other store refuses a repeated
-        /// confirmation as a second payment once its key has been deleted.
+        /// confirmation as a second payment once its key has been deleted. The keys of `restock` and of stocktakes are
+        /// never deleted.
         public var requestRetention: Duration = .seconds(7 * 86_400)
         /// An observer that is notified of claims and repeated requests. The default is `nil`, for no observer.
         public var observer: (any ReservationObserver)?

@@ -95,7 +95,7 @@ struct RequestBuilder: Sendable {
         of bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
     ) throws(ReservationError) -> StockChange {
         if let flaw = bucket.flaw { throw .invalid("/bucket", flaw) }
-        for name in [actor, caller] { try limits.check(actor: name, key: key) }
+        try limits.check(actor: actor, key: key)
         guard (-bucket.maximumCapacity...bucket.maximumCapacity).contains(delta) else { throw .aboveMaximum(bucket) }
         let request = RequestKey(
             caller: caller, key: key, operation: "restock",

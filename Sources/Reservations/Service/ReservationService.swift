@@ -47,12 +47,14 @@ public final class ReservationService: Service, Sendable {
     let caller: StoreCaller
     let resolver: Resolver
     let names: NameValidator
+    let sweeps: SweepOnRead
     private let reserver: Reserver
     private let bestSeats: BestSeatReserver
     private let requests: RequestBuilder
 
     var limits: ReservationLimits { caller.configuration.limits }
     private var store: any ReservationStore { caller.store }
+    private var stock: AvailabilityReader { AvailabilityReader(caller: caller, sweeps: sweeps) }
     private var queue: QueueClient { QueueClient(caller: caller, reserver: reserver) }
 
     /// Creates a service that keeps its stock and reservations in a store.
@@ -63,12 +65,12 @@ public final class ReservationService: Service, Sendable {
     /// - Parameters:
     ///   - store: the store for stock, reservations and the ledger.
     ///   - configuration: the limits, strategies and timeouts of the service.
-    ///   - logger: the logger for the service's messages. By default, nothing is logged.
+    ///   - logger: the logger for the service's messages. By default, warnings and errors go to swift-log.
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if a setting is out of range, or if a configured
     ///   ``WaitingLine`` uses a different store.
     public init(
         store: any ReservationStore, configuration: Configuration = Configuration(),
-        logger: Logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
+        logger: Logger? = nil
     ) throws(ReservationError) {
         try configuration.check()
         try configuration.check(store: store)
@@ -79,6 +81,7 @@ public final class ReservationService: Service, Sendable {
         bestSeats = BestSeatReserver(caller: caller, reserver: reserver)
         resolver = Resolver(caller: caller, alternatives: reserver.alternatives)
         names = NameValidator(store: store)
+        sweeps = SweepOnRead(caller: caller)
     }
 
     /// Creates a service that reserves all items with one strategy, and has the default configuration otherwise.
@@ -90,11 +93,11 @@ public final class ReservationService: Service, Sendable {
     /// - Parameters:
     ///   - store: the store for stock, reservations and the ledger.
     ///   - strategy: the value of ``Configuration/strategy``.
-    ///   - logger: the logger for the service's messages. By default, nothing is logged.
+    ///   - logger: the logger for the service's messages. By default, warnings and errors go to swift-log.
     /// - Throws: the same errors as ``init(store:configuration:logger:)``.
     public convenience init(
         store: any ReservationStore, strategy: Strategy,
-        logger: Logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
+        logger: Logger? = nil
     ) throws(ReservationError) {
         var configuration: Configuration = Configuration()
         configuration.strategy = strategy
@@ -120,6 +123,7 @@ public final class ReservationService: Service, Sendable {
         bestSeats = other.bestSeats
         resolver = other.resolver
         names = other.names
+        sweeps = other.sweeps
     }
 
     /// For tests: how many callers wait for a read that has not begun.
@@ -153,7 +157,8 @@ public final class ReservationService: Service, Sendable {
     ///
     /// The units stay held until you confirm or cancel the reservation, or until it expires. The call is idempotent: if
     /// you repeat it with the same key within ``Configuration/requestRetention``, it returns the first reservation and
-    /// holds nothing more. If the request is refused, you can send it again with the same key.
+    /// holds nothing more. If that order has expired, or was cancelled or returned, the call throws instead. If the
+    /// request itself is refused, you can send it again with the same key.
     ///
     /// If the cart's strategy has a waiting line, the call waits for its turn, and throws
     /// ``ReservationError/Code/busy`` after ``WaitingLine/Configuration/maximumWait``. Cancelling the call gives up its
@@ -169,9 +174,12 @@ public final class ReservationService: Service, Sendable {
     ///     before the first call, and keep it until you have a result. A call with another key creates another
     ///     reservation. Each holder and each operation has its own keys, so you can use the same text here and in
     ///     ``confirm(_:for:key:)``.
-    /// - Returns: the reservation in its current state. That is `held`, unless you repeat the call after the state has
-    ///   changed.
+    /// - Returns: the reservation in its current state. That is `held`, unless you repeat the call after it was
+    ///   confirmed or replaced.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/holdExpired(at:)``, ``ReservationError/Code/alreadyCancelled(at:)`` or
+    ///     ``ReservationError/Code/alreadyReturned(at:)`` if the key's order has ended. The error has
+    ///     ``ReservationError/reservation``.
     ///   - ``ReservationError/Code/outOfStock(_:)`` if a bucket has too few free units.
     ///   - ``ReservationError/Code/seatUnavailable(conflicts:yours:alternatives:)`` if all the missing units are seats.
     ///   - ``ReservationError/Code/unknownBucket(_:)`` if a bucket was never stocked.
@@ -184,8 +192,8 @@ public final class ReservationService: Service, Sendable {
     ///   - ``ReservationError/Code/idempotencyKeyReused`` if the holder has used the key for a different request, such
     ///     as other lines or another `ttl`.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
-    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid or exceeds a limit, or if the cart
-    ///     combines an item that must be reserved by itself with another one (see ``Configuration/strategies``).
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if an argument is invalid or exceeds a limit, if a night is over,
+    ///     or if the cart combines an item that must be reserved by itself with another one (see ``Configuration/strategies``).
     ///   - ``ReservationError/Code/queueFull(waiting:)``, ``ReservationError/Code/queueLimit(limit:current:)`` or
     ///     ``ReservationError/Code/lineClosed`` if a waiting line does not accept the request. The last of these also
     ///     occurs if the waiting line stops in this process while the call waits.
@@ -211,8 +219,12 @@ public final class ReservationService: Service, Sendable {
     private func prepare(
         _ build: (RequestBuilder) throws(ReservationError) -> (claim: Claim, strategy: Strategy)
     ) async throws(ReservationError) -> Request {
-        do {
+        do throws(ReservationError) {
             let (claim, strategy) = try build(requests)
+            let lines: [Line] = claim.cart.lines
+            if lines.contains(where: { $0.bucket.kind == .night }), let refusal = caller.pastNights.refusal(of: lines) {
+                throw refusal
+            }
             return .new(claim, strategy)
         } catch {
             guard let claim = try? build(.permissive).claim else { throw error }
@@ -236,7 +248,7 @@ public final class ReservationService: Service, Sendable {
     /// ```
     ///
     /// The result is an ordinary hold, as from ``reserve(_:for:ttl:key:)``. The call is idempotent: if you repeat it
-    /// with the same key, it returns the same seats. The store must conform to ``SeatingStore``.
+    /// with the same key, it returns the same seats, or throws if their order has ended. The store must conform to ``SeatingStore``.
     ///
     /// Among equally good blocks, the service prefers one that leaves no isolated seat. Concurrent callers get
     /// different blocks. While other processes compete for the same seats, your block may be a few rows behind the best
@@ -387,8 +399,9 @@ public final class ReservationService: Service, Sendable {
 
     /// Returns all units of a confirmed reservation to the stock, so that others can buy them.
     ///
-    /// The call is idempotent, with or without a key: it also succeeds if the reservation was returned before. It does
-    /// not refund the payment. To return only some units, use ``Orders/giveBack(_:of:for:key:)``.
+    /// The call does not refund the payment. If you refund after it, pass a key: a repetition with that key succeeds, and
+    /// a return with another key is refused. Without a key, the call also succeeds if the reservation was returned before.
+    /// To return only some units, use ``Orders/giveBack(_:of:for:key:)``.
     ///
     /// - Parameters:
     ///   - id: the id of the confirmed reservation.
@@ -396,6 +409,7 @@ public final class ReservationService: Service, Sendable {
     ///   - key: an optional idempotency key.
     /// - Returns: the reservation in the state `returned`.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/alreadyReturned(at:)`` if you pass a key, and another request has returned it.
     ///   - ``ReservationError/Code/notConfirmed`` if the reservation is only held.
     ///   - ``ReservationError/Code/holdExpired(at:)`` or ``ReservationError/Code/alreadyCancelled(at:)`` if the hold
     ///     expired or was cancelled.
@@ -421,8 +435,8 @@ public final class ReservationService: Service, Sendable {
     /// Extends a hold, so that it expires `ttl` from now.
     ///
     /// The call never shortens a hold, and never extends it beyond its ``Reservation/hardDeadline``. If you repeat the
-    /// call with the same key, it does not extend the hold again. Without a key, every call counts `ttl` from the
-    /// current time.
+    /// call with the same key, it does not extend the hold again, and it throws if the order has ended since. Without a
+    /// key, every call counts `ttl` from the current time.
     ///
     /// - Parameters:
     ///   - id: the id of the hold.
@@ -479,47 +493,31 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Reads the stock of all buckets of an item.
+    /// Reads the stock of all buckets of an item, or of a page of them.
     ///
-    /// The call reads 10,000 buckets at a time, so the result for a larger item is not a single snapshot.
-    ///
-    /// - Parameter item: the name of the item.
-    /// - Returns: the states of the item's buckets, sorted by bucket. The array is empty if the item was never stocked.
-    /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the item's name is invalid. It can also throw the
-    ///   common errors that ``ReservationService`` lists.
-    public func allBuckets(of item: String) async throws(ReservationError) -> [BucketState] {
-        try await availability(of: item, limit: .max)
-    }
-
-    /// Reads the stock of an item, one page of buckets at a time.
-    ///
-    /// If the page is full, more buckets may follow: call the method again with the page's last bucket. To read all
-    /// pages at once, use ``allBuckets(of:)``.
+    /// The call reads 10,000 buckets at a time, so the result for a larger item is not a single snapshot. To read in
+    /// pages, pass `limit`. If a page is full, call the method again with its last bucket.
     ///
     /// - Parameters:
     ///   - item: the name of the item.
     ///   - last: the last bucket of the previous page, or `nil` for the first page.
-    ///   - limit: the maximum number of buckets to return. A value below 1 counts as 1.
+    ///   - limit: the maximum number of buckets to return, or `nil` for all. A value below 1 counts as 1.
     /// - Returns: the states of the buckets that follow `last`, sorted by bucket. The array is empty if the item was
     ///   never stocked.
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if `item` or `last` is invalid. It can also throw the
     ///   common errors that ``ReservationService`` lists.
     public func availability(
-        of item: String, after last: Bucket? = nil, limit: Int = 1_000
+        of item: String, after last: Bucket? = nil, limit: Int? = nil
     ) async throws(ReservationError) -> [BucketState] {
         try limits.check(item: item)
         if let flaw = last?.flaw { throw .invalid("/after", flaw) }
-        return try await caller.query("availability") { [store] () async throws(StoreError) in
-            try await pages(upTo: limit) { (before: BucketState?, count) async throws(StoreError) in
-                try await store.states(ofItem: item, after: before?.bucket ?? last, limit: count)
-            }
-        }
+        return try await stock.states(of: item, after: last, limit: limit ?? .max)
     }
 
     /// Reads the stock of a room type for each night of a stay.
     ///
     /// ```swift
-    /// let nights = try await service.availability(of: "double-room", arrival: "2026-12-24", departure: "2026-12-27")
+    /// let nights = try await service.availability(of: "double-room", arrival: "2031-12-24", departure: "2031-12-27")
     /// print(nights.map(\.available).min() ?? 0)  // The rooms that are free for the whole stay.
     /// ```
     ///
@@ -528,21 +526,14 @@ public final class ReservationService: Service, Sendable {
     ///   - arrival: the date of the first night, in the ISO 8601 form `yyyy-mm-dd`.
     ///   - departure: the day on which the guest leaves, in the same form. Its night is not part of the stay.
     /// - Returns: one state for each night, in the order of their dates. A night without stock has the capacity 0.
-    ///   The states do not show whether the item is closed, which ``Inventory/totals(of:)`` does.
+    ///   Nothing is available in a night that is over, or while the item is closed or outside its ``SaleWindow``.
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the name or a date is invalid, or the departure is not from 1 to
     ///   1,000 nights after the arrival. It can also throw the common errors that ``ReservationService`` lists.
     public func availability(
         of item: String, arrival: String, departure: String
     ) async throws(ReservationError) -> [BucketState] {
         try limits.check(item: item)
-        let nights: [Bucket] = try Stay(of: item, arrival: arrival, departure: departure).nights.map {
-            .night(item, $0)
-        }
-        let stocked: [BucketState] = try await caller.query("availability") { [store] () async throws(StoreError) in
-            try await store.states(of: nights)
-        }
-        let states = Dictionary(stocked.map { ($0.bucket, $0) }) { first, _ in first }
-        return nights.map { states[$0] ?? BucketState(bucket: $0, capacity: 0, held: 0, sold: 0, version: 0, fence: 0) }
+        return try await stock.states(of: Stay(of: item, arrival: arrival, departure: departure), in: item)
     }
 
     // MARK: For buyers in waiting lines
@@ -554,8 +545,8 @@ public final class ReservationService: Service, Sendable {
     /// refused at once, without a ticket.
     ///
     /// The call is idempotent: if you repeat it with the same key, a waiting request keeps its place, and a request
-    /// that has succeeded returns its reservation. A request that was refused, skipped or withdrawn joins the end of
-    /// the queue.
+    /// that has succeeded returns its reservation, or throws if that order has ended. A request that was refused, skipped
+    /// or withdrawn joins the end of the queue.
     ///
     /// - Parameters:
     ///   - lines: the units to hold. Lines for the same bucket are added up.
@@ -628,17 +619,15 @@ public final class ReservationService: Service, Sendable {
 
     /// Raises or lowers the capacity of a bucket, and creates the bucket if it does not exist.
     ///
-    /// The call is idempotent for ``Configuration/requestRetention``: if you repeat it with the same key within that
-    /// time, the stock does not change again. After that, the key counts as new, so do not restock at every start of
-    /// your application. To set absolute capacities, or many at once, use ``Inventory/set(_:terms:actor:dryRun:)``.
+    /// The call is idempotent for good: if anybody repeats it with the same key, the stock does not change again. To set
+    /// absolute capacities, or many at once, use ``Inventory/set(_:terms:actor:dryRun:)``.
     ///
     /// - Parameters:
     ///   - bucket: the bucket to change.
     ///   - delta: the number of units to add, or a negative number to remove units.
     ///   - actor: who changes the stock, and optionally why. The ledger records this text.
-    ///   - key: the idempotency key, such as the number of a delivery. Each actor has its own keys for each bucket, so
-    ///     you can use one key for all buckets of a delivery. Add up the lines of each bucket first. If another person may
-    ///     repeat the delivery, use ``restock(_:by:actor:key:of:)``.
+    ///   - key: the idempotency key, which must name the delivery for all time, as `acme-2031-4711` does. Each bucket has
+    ///     its own keys, so you can use one key for all buckets of a delivery. Add up the lines of each bucket first.
     /// - Returns: the current state of the bucket.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
     ///   - ``ReservationError/Code/capacityBelowCommitments(_:committed:)`` if the capacity would fall below the number
@@ -652,30 +641,7 @@ public final class ReservationService: Service, Sendable {
     public func restock(
         _ bucket: Bucket, by delta: Int, actor: String, key: String
     ) async throws(ReservationError) -> BucketState {
-        try await restock(bucket, by: delta, actor: actor, key: key, of: actor)
-    }
-
-    /// Raises or lowers the capacity of a bucket, with an idempotency key that belongs to a caller instead of the
-    /// actor.
-    ///
-    /// Use this form if the actor's text includes a reason that may be corrected when the request is repeated. With
-    /// ``restock(_:by:actor:key:)``, the corrected text would be a different actor, and the stock would change twice.
-    /// If `actor` has already used the key for this bucket as its own, this call counts as a repetition of that
-    /// request.
-    ///
-    /// - Parameters:
-    ///   - bucket: the bucket to change. It is created if it does not exist.
-    ///   - delta: the number of units to add, or a negative number to remove units.
-    ///   - actor: who changes the stock, and why. The ledger records this text.
-    ///   - key: the idempotency key, such as the number of a delivery.
-    ///   - caller: a stable name for whoever owns the key, of 1 to ``ReservationLimits/textLength`` bytes.
-    /// - Returns: the current state of the bucket.
-    /// - Throws: the same errors as ``restock(_:by:actor:key:)``.
-    @discardableResult
-    public func restock(
-        _ bucket: Bucket, by delta: Int, actor: String, key: String, of caller: String
-    ) async throws(ReservationError) -> BucketState {
-        let change = try requests.stockChange(of: bucket, by: delta, actor: actor, key: key, of: caller)
+        let change = try requests.stockChange(of: bucket, by: delta, actor: actor, key: key, of: StockChange.caller)
         let underActorsKey = try requests.stockChange(of: bucket, by: delta, actor: actor, key: key, of: actor)
         return try await inventory.restock(change, orRepeat: underActorsKey)
     }
@@ -719,7 +685,7 @@ public final class ReservationService: Service, Sendable {
     /// - Throws: ``ReservationError/Code/invalidRequest(_:)`` if the item's name is invalid. It can also throw the
     ///   common errors that ``ReservationService`` lists.
     public func ledger(
-        ofItem item: String? = nil, after sequence: Int64 = 0, limit: Int = 1_000
+        ofItem item: String? = nil, after sequence: Int64 = 0, limit: Int
     ) async throws(ReservationError) -> [LedgerEntry] {
         if let item { try limits.check(item: item) }
         return try await caller.query("ledger") { [store] () async throws(StoreError) in
@@ -746,8 +712,8 @@ public final class ReservationService: Service, Sendable {
 
     /// Marks the holds whose time is up as expired, and frees their units.
     ///
-    /// You rarely need to call this method outside tests. ``run()`` calls it regularly, and a request that finds too
-    /// few free units first frees the expired holds on its own buckets.
+    /// You rarely need to call this method outside tests. ``run()`` calls it regularly. Without that, reads of the stock
+    /// sweep, and a request that finds too few free units first frees the expired holds on its own buckets.
     ///
     /// The sweep works in batches, each in its own transaction, so the batches before an error stay committed.
     /// ``Configuration/timeout`` does not apply to it.
@@ -767,6 +733,6 @@ public final class ReservationService: Service, Sendable {
     /// An error of the store, such as an outage, does not stop the sweeper: it logs the error and tries again in the
     /// next round.
     public func run() async throws {
-        await Sweeper(caller: caller).run()
+        await sweeps.leaving(to: Sweeper(caller: caller).run)
     }
 }

@@ -5,6 +5,8 @@ final class Resolver: Sendable {
         case confirm, cancel, `return`, extend, change, exchange
         case partialReturn = "partial-return"
 
+        var promisesHold: Bool { self == .extend || self == .change }
+
         init(_ kind: Resolution.Kind) {
             switch kind {
             case .confirm: self = .confirm
@@ -56,9 +58,12 @@ final class Resolver: Sendable {
         countsSeats: Bool = false
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
+        let request: RequestName? =
+            kind == .return
+            ? builder.resolution(kind, of: id, holder: holder, key: key, actor: actor).request?.name : nil
         return try await decide(
             Operation(kind), on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil,
-            countsSeats: countsSeats, onlyRepeating: nil
+            countsSeats: countsSeats, onlyRepeating: request
         ) { id, grouping in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
@@ -72,7 +77,7 @@ final class Resolver: Sendable {
     ///   - seats: those that a change asks for. Alternatives are offered for them.
     ///   - kept: the lines that a change begins with, for the sentence of its refusal.
     ///   - request: if given, a reservation that another request has ended in the same way is a conflict, not a repetition.
-    ///     Otherwise two partial returns of the last units would both be refunded.
+    ///     Otherwise two returns of the same units would both be refunded.
     func run(
         _ operation: Operation, on id: ReservationID, seats: [Bucket] = [], kept: [Line] = [], hasKey: Bool = true,
         onlyRepeating request: RequestName? = nil,
@@ -138,6 +143,7 @@ final class Resolver: Sendable {
             return reservation
         // After a lost answer, this request may have extended the hold to its hard deadline itself: that is a success.
         case .extensionLimit(let reservation) where retry.wasInDoubt, .repeated(let reservation):
+            if operation.promisesHold, !retry.wasInDoubt { try await caller.requireLiveOrder(of: reservation) }
             caller.telemetry.replayed(operation.rawValue, since: start)
             return reservation
         case .conflict(let reservation): throw .conflict(reservation, operation.rawValue, attempts: attempts)
@@ -156,6 +162,6 @@ final class Resolver: Sendable {
 
     /// Whether the reservation can have reached its state after that operation, without a key, has succeeded.
     private static func mayFollow(_ operation: Operation, _ found: Reservation) -> Bool {
-        operation == .extend || (operation == .confirm && found.state == .returned && found.reference == nil)
+        operation == .extend || (operation == .confirm && found.storedState == .returned && found.reference == nil)
     }
 }

@@ -29,6 +29,10 @@ final class StoreCaller: Sendable {
         (store as? any DatedStore)?.date ?? Date(timeIntervalSince1970: Double(clock.wallTime) / 1_000)
     }
 
+    var pastNights: PastNights {
+        PastNights(at: configuration.allowsPastNights ? nil : storeTime.timeIntervalSince1970)
+    }
+
     /// Runs a call of the public API under one deadline and one span, and logs and counts its error.
     ///
     /// - Parameters:
@@ -101,5 +105,13 @@ final class StoreCaller: Sendable {
         return try await withRetry { () async throws(StoreError) in
             try await store.reservation(hold.id.replacement, holder: hold.holder)
         }
+    }
+
+    /// Throws if the order of this reservation has expired, or was cancelled or returned.
+    func requireLiveOrder(of repeated: Reservation) async throws(ReservationError) {
+        guard !repeated.isLive else { return }
+        let last: Reservation =
+            try await OrderHistory(caller: self, holder: repeated.holder).following(repeated).last ?? repeated
+        guard last.isLive else { throw .ended(repeated, as: last) }
     }
 }

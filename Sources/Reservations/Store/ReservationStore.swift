@@ -42,7 +42,8 @@ public protocol ReservationStore: Sendable {
     /// Increases or reduces a bucket's capacity.
     ///
     /// If the bucket does not exist and the delta is 0 or more, the store creates the bucket. This is the only method
-    /// that is not safe to repeat unless it has an idempotency key, in ``StockChange/request``.
+    /// that is not safe to repeat unless it has an idempotency key, in ``StockChange/request``. The store must never
+    /// delete that key.
     ///
     /// - Parameter change: The bucket, and the number of units to add or remove.
     /// - Returns: The bucket's state, or the reason why the change was refused.
@@ -190,7 +191,7 @@ public protocol ReservationStore: Sendable {
     /// - Returns: A report of the inconsistencies that were found.
     func audit(grace: Duration) async throws(StoreError) -> AuditReport
 
-    /// Deletes old idempotency keys and their stored results.
+    /// Deletes old idempotency keys and their stored results, except those of ``restock(_:)`` and of stocktakes.
     ///
     /// - Parameters:
     ///   - age: How old a stored request must be to be deleted.

@@ -39,3 +39,8 @@ public enum StockOutcome: Sendable, Hashable {
     /// The request's idempotency key cannot be used. The associated value gives the reason.
     case key(KeyProblem)
 }
+
+extension StockChange {
+    /// The caller under which the keys of all actors are stored.
+    static let caller: String = "operator"
+}

@@ -1,6 +1,3 @@
-import Reactor
-import RedisLocks
-
 /// Claims wait for their rows in the database, first come, first served.
 final class RowLockStrategy: BuiltInStrategy {
     /// The default. There is one instance, so that all its claims can share batches.
@@ -21,40 +18,30 @@ final class RowLockStrategy: BuiltInStrategy {
     }
 }
 
-/// Reads versions, and writes only where nothing has changed since: the first to commit wins.
+/// Reads versions, and writes only where nothing has changed since. A claim that loses goes on with row locks, because
+/// confirmations change the versions of a popular item faster than it could read them again.
 final class OptimisticStrategy: BuiltInStrategy {
     let name = "optimistic"
-    let maximumTries: Int
-    /// Claims for a bucket run one at a time, because only one of those that read the same version could succeed.
+    /// Claims for a bucket run one at a time, because only one of those that read the same version could pass its check.
     let limiter: ConcurrencyLimiter? = ConcurrencyLimiter(width: 1)
+    private let versionChecks: Int
 
-    init(maximumTries: Int) {
-        self.maximumTries = maximumTries
+    init(versionChecks: Int) {
+        self.versionChecks = versionChecks
     }
 
-    /// The versions that a batch has read would be outdated by the time of its turn.
-    var mayTakeTurns: Bool { false }
-
-    /// Retries conflicts without giving up the batch's place. A claim that queued again would run after another new hold, whose
-    /// confirmation would cause the next conflict.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
-        var results = await compareAndWrite(batch)
-        for round in 1..<maximumTries where batch.mode == .wait {
-            let losers = results.indices.filter { results[$0].isConflict }
-            // The first two retries have no delay: the conflicts may only come from confirmations, and other claims of
-            // this process are waiting.
-            guard !losers.isEmpty, await round < 3 ? true : BackOff.calls.wait(failures: round - 2, on: batch.clock)
-            else {
-                break
-            }
-            for (index, result) in zip(losers, await compareAndWrite(batch.keeping(losers))) {
-                results[index] = result.following(results[index])
-            }
+        // The versions that a batch has read would be outdated by the time of its turn.
+        if case .takeTurn = batch.mode { return await batch.send(by: .atomic) }
+        var results: [StrategyResult] = await compareAndWrite(batch)
+        for check in 1...versionChecks {
+            let losers: [Int] = results.indices.filter { results[$0].isConflict }
+            guard !losers.isEmpty else { break }
+            let rest: ClaimBatch = batch.keeping(losers)
+            let retried: [StrategyResult] = await check < versionChecks ? compareAndWrite(rest) : rest.send(by: .atomic)
+            for (index, result) in zip(losers, retried) { results[index] = result.following(results[index]) }
         }
-        return results.map { result in
-            guard result.isConflict else { return result }
-            return StrategyResult(.failure(batch.mode == .wait ? defeat : .leftOutOfBatch), attempts: result.attempts)
-        }
+        return results
     }
 
     private func compareAndWrite(_ batch: ClaimBatch) async -> [StrategyResult] {
@@ -64,13 +51,6 @@ final class OptimisticStrategy: BuiltInStrategy {
         } catch {
             return batch.fail(with: error)
         }
-    }
-
-    private var defeat: StoreError {
-        guard !Task.isCancelled else { return .cancelledBeforeSending }
-        let advice =
-            "Other requests changed the stock first, \(maximumTries) times in a row. Retry, or choose another strategy."
-        return StoreError(.busy, advice).with(.exhausted)
     }
 }
 

@@ -79,15 +79,14 @@ public struct Strategy: Sendable {
 
     /// Creates a strategy that reads the buckets' versions, and writes only if they have not changed since.
     ///
-    /// Within one process, the requests for a bucket take turns. Choose this strategy if each item is sold mostly by
-    /// one process.
+    /// If another writer was faster, the request goes on with row locks, as under ``atomic``. While the batches of a
+    /// busy shop take turns, it skips the read.
     ///
-    /// - Parameter attempts: How many times to try if other writers change a bucket first. After that, the request
-    ///   fails with ``ReservationError/Code/busy``. The value is clamped to the range from 1 to 100, and the default is
-    ///   8.
+    /// - Parameter attempts: How many times to check the versions before the request takes row locks. The value is
+    ///   clamped to the range from 1 to 100, and the default is 1.
     /// - Returns: The strategy named `optimistic`.
-    public static func optimistic(attempts: Int = 8) -> Strategy {
-        Strategy(.builtIn(OptimisticStrategy(maximumTries: min(max(attempts, 1), 100))), longestWait: .zero)
+    public static func optimistic(attempts: Int = 1) -> Strategy {
+        Strategy(.builtIn(OptimisticStrategy(versionChecks: min(max(attempts, 1), 100))), longestWait: .zero)
     }
 
     /// Creates a strategy that locks the buckets' rows, with a timeout of its own, before it reads and writes them.

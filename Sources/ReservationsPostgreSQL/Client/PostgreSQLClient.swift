@@ -72,17 +72,20 @@ package actor PostgreSQLClient {
 
     /// Runs one statement that may wait for rows, and tells whether the pool has allowed that: see ``RowWaiter``.
     func write(
-        _ statement: Statement, isUrgent: Bool, lockTimeout: Duration?
+        _ statement: Statement, followedBy others: [Statement] = [], isUrgent: Bool, lockTimeout: Duration?
     ) async -> (result: Result<Rows, DatabaseError>, didWait: Bool) {
         do throws(DatabaseError) {
-            try Self.check([statement])
+            try Self.check([statement] + others)
             return try await perform { pool, call, completion in
                 pool.perform(
-                    [statement], mayCommit: true, isUrgent: isUrgent, rowWait: Pool.RowWait(lockTimeout: lockTimeout),
+                    [statement] + others, mayCommit: true, isUrgent: isUrgent,
+                    rowWait: Pool.RowWait(lockTimeout: lockTimeout),
                     timeout: self.configuration.answerTimeout, call
                 ) { result in
                     let missing = DatabaseError(.failed, "PostgreSQL returned no result.")
-                    let rows = result.flatMap { $0.last.map(Result.success) ?? .failure(missing) }
+                    let rows = result.flatMap {
+                        $0.dropLast(others.count).last.map(Result.success) ?? .failure(missing)
+                    }
                     completion(.success((rows, !call.wasDeniedRowWait)))
                 }
             }

@@ -110,7 +110,9 @@ struct ChangedMeanwhileTests {
         }
         gate.open()
         #expect(try await refusal?.name == "no-seats-together")
-        #expect(try await service.ledger().filter { $0.kind == .hold }.map { $0.fence > 0 } == hall.map { _ in true })
+        #expect(
+            try await service.ledger(limit: 1_000).filter { $0.kind == .hold }.map { $0.fence > 0 }
+                == hall.map { _ in true })
         await bed.shutdown()
     }
 

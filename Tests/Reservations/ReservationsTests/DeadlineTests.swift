@@ -45,7 +45,7 @@ struct DeadlineTests {
             case 3: _ = try await service.status(id, for: "ann")
             case 4: _ = try await service.restock(shirt, by: 1, actor: "test")
             case 5: _ = try await service.availability(of: "shirt")
-            case 6: _ = try await service.ledger()
+            case 6: _ = try await service.ledger(limit: 1_000)
             case 7: _ = try await service.ticket("k", for: "ann")
             default: _ = try await service.withdraw("k", for: "ann")
             }

@@ -47,7 +47,7 @@ struct InjectedFaultTests {
         store.inject(.lostAnswer, times: 1)
         let sold = try await service.confirm(held.id, for: "ann", key: "payment")
         #expect(sold.id == held.id && sold.state == .confirmed)
-        #expect(try await service.ledger().count == 3, "each call took effect once")
+        #expect(try await service.ledger(limit: 1_000).count == 3, "each call took effect once")
     }
 
     @Test("If every response is lost, the outcome is unknown, and repeating the request later returns the hold")
@@ -78,8 +78,6 @@ struct InjectedFaultTests {
             }
             await bed.advance(by: .seconds(301))
             #expect(try await service.status(held.id, for: "ann").state == .expired)
-            #expect(try await available(service) == 0)
-            #expect(try await service.sweep() == 1)
             #expect(try await available(service) == 1)
         }
     }

@@ -68,7 +68,9 @@ struct LimitTests {
             try await service.availability(of: "hall", after: .seat("hall", text))
         }
         #expect(last?.pointers == ["/after"])
-        let ledger = await #expect(throws: ReservationError.self) { try await service.ledger(ofItem: text) }
+        let ledger = await #expect(throws: ReservationError.self) {
+            try await service.ledger(ofItem: text, limit: 1_000)
+        }
         #expect(ledger?.pointers == ["/item"])
     }
 

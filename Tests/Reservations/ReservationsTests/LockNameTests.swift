@@ -54,12 +54,12 @@ struct LockNameTests {
     @Test("Each bucket's lock name differs from those of other buckets and of waiting lines")
     func distinctNames() {
         let items = [
-            "a", "a/", "a//", "/a", "a/seat", "a/seat/b", "a/seat/b/seat/c", "a/night/2026-12-24", "fence", "fence/",
+            "a", "a/", "a//", "/a", "a/seat", "a/seat/b", "a/seat/b/seat/c", "a/night/2099-12-24", "fence", "fence/",
             "line:0", "line:0/", "line:0//", "line:", "line:/0", "a/\u{301}", "a\u{338}",
         ]
         let buckets = items.flatMap { item -> [Bucket] in
             let seats = ["b", "c", "/b", "b/seat/c", "b/"].map { Bucket.seat(item, $0) }
-            return seats + [Bucket.counted(item), Bucket.night(item, "2026-12-24")]
+            return seats + [Bucket.counted(item), Bucket.night(item, "2099-12-24")]
         }
         let names = buckets.map { Array((Strategy.LockOptions().prefix + $0.lockName).utf8) }
         let lines = (0..<1_024).map { Array("\(WaitingLine.Configuration().lockPrefix)\($0)".utf8) }
@@ -90,7 +90,7 @@ struct LockNameTests {
         arguments: [
             Bucket.counted("shirt:fence"), .counted(":fence"), .seat("hall", "A1:fence"), .seat("hall:fence", "A1"),
             // Swift treats U+0600 and the colon after it as one character.
-            .counted("shirt\u{600}:fence"), .counted("redis-locks:boot"), .night("room:fence", "2026-12-24"),
+            .counted("shirt\u{600}:fence"), .counted("redis-locks:boot"), .night("room:fence", "2099-12-24"),
         ])
     func fenceNames(bucket: Bucket) async throws {
         let service = try ReservationService(store: InMemoryReservationStore())

@@ -145,7 +145,10 @@ struct LockedStrategyTests {
                 await bed.advance(by: .seconds(2))
             }
             #expect(waits.map { $0 > .zero } == [true, false, false, false, false])
-            #expect(try await service.ledger().suffix(5).map { $0.fence > 0 } == [false, false, false, false, true])
+            #expect(
+                try await service.ledger(limit: 1_000).suffix(5).map { $0.fence > 0 } == [
+                    false, false, false, false, true,
+                ])
             let intervals = Int((bed.now - start) / .seconds(10))
             #expect((1...1 + intervals).contains(log.entries.count { $0.level == .warning }))
         }
@@ -287,11 +290,11 @@ struct LockedStrategyTests {
     @Test("A cart takes one lock per bucket, and the names do not include the holder")
     func names() async throws {
         try await LockTestBed.with { bed in
-            let buckets: [Bucket] = [.counted("shirt"), .seat("hall", "A1"), .night("room", "2026-12-24")]
+            let buckets: [Bucket] = [.counted("shirt"), .seat("hall", "A1"), .night("room", "2099-12-24")]
             let held = Mutex<[Bool]>([])
             let store = ScriptedStore { _, _, _ in
                 held.withLock {
-                    $0 = ["rsv:shirt", "rsv:hall/seat/A1", "rsv:room/night/2026-12-24"].map(bed.nodes[0].isHeld)
+                    $0 = ["rsv:shirt", "rsv:hall/seat/A1", "rsv:room/night/2099-12-24"].map(bed.nodes[0].isHeld)
                 }
                 return .success(.versionConflict)
             }

@@ -49,8 +49,8 @@ struct NewNameTests {
     func largeHall() async throws {
         for number in 0...10_000 { try await store.stock(.seat("hall", "\u{E9}\(number)"), 1) }
         let service = try ReservationService(store: store)
-        #expect(try await service.allBuckets(of: "hall").count == 10_001)
-        #expect(try await service.availability(of: "hall").count == 1_000)
+        #expect(try await service.availability(of: "hall").count == 10_001)
+        #expect(try await service.availability(of: "hall", limit: 1_000).count == 1_000)
         #expect(try await service.availability(of: "hall", limit: 10_000).count == 10_000)
         #expect(try await service.ledger(ofItem: "hall", limit: 50_000).map(\.sequence) == Array(1...10_001))
         try await service.restock(.seat("hall", "\u{E9}x"), by: 1, actor: "test", key: "k")

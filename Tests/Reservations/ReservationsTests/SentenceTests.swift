@@ -71,8 +71,8 @@ struct SentenceTests {
         ),
         (
             ReservationError(.buyerLimit(item: "shirt", limit: 4, current: 3), ""),
-            "\"shirt\" is limited to 4 per buyer. You already have 3.",
-            "'shirt' 상품은 1인당 4개까지 예약할 수 있습니다. 이미 3개를 예약하셨습니다."
+            "\"shirt\" is limited to 4 per buyer. Your reservations already include 3, confirmed or not.",
+            "'shirt' 상품은 1인당 4개까지 예약할 수 있습니다. 확정 전인 예약을 포함해 이미 3개가 있습니다."
         ),
         (ReservationError(.itemClosed("shirt"), ""), "\"shirt\" is no longer on sale.", "'shirt' 상품은 판매가 종료되었습니다."),
     ]

@@ -69,7 +69,7 @@ struct ServiceTests {
         #expect(confirmed.state == .confirmed)
         #expect(try await service.availability(of: "shirt").first?.sold == 2)
         #expect(try await service.giveBack(held.id, for: "ann").state == .returned)
-        let ledger = try await service.ledger(ofItem: "shirt")
+        let ledger = try await service.ledger(ofItem: "shirt", limit: 1_000)
         #expect(ledger.map(\.kind) == [.stock, .hold, .confirm, .return])
         #expect(try await service.audit().isClean)
     }
@@ -327,6 +327,6 @@ extension ServiceTests {
             try await service.reserve([Line(shirt)], for: "ann")
         }
         #expect(error?.code == .busy)
-        #expect(error?.attempts == 4)
+        #expect(error?.attempts == 5)
     }
 }

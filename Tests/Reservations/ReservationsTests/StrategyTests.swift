@@ -60,35 +60,25 @@ extension ReservationStore {
 @Suite("Strategies", .timeLimit(.minutes(5)))
 struct StrategyTests {
     @Test(
-        "An optimistic claim that keeps conflicting is tried exactly the configured number of times",
-        arguments: [1, 3, 8])
-    func optimisticIsBounded(attempts: Int) async throws {
-        let store = ScriptedStore { _, _, _ in .success(.versionConflict) }
+        "An optimistic claim goes on with row locks after its version checks, of which it has at least one",
+        arguments: [(-5, 1), (0, 1), (1, 1), (3, 3)])
+    func optimisticFallsBack(asked: Int, checks: Int) async throws {
+        let store = ScriptedStore { _, _, rule in rule == .atomic ? nil : .success(.versionConflict) }
         try await store.stockShirts()
-        let result = try await Claimant(Strategy.optimistic(attempts: attempts), in: store).claim()
-        #expect(result.attempts == attempts)
-        #expect(store.asked.value == attempts)
-        guard case .failure(let error) = result.outcome else { return #expect(Bool(false), "\(result.outcome)") }
-        #expect(error.code == .busy)
-        #expect(error.effect == .none)
-    }
-
-    @Test("After a conflict, an optimistic claim reads the versions again and succeeds")
-    func optimisticReadsAgain() async throws {
-        let memory = ScriptedStore { number, _, rule in number < 3 ? .success(.versionConflict) : nil }
-        try await memory.stockShirts()
-        let result = try await Claimant(Strategy.optimistic(), in: memory).claim()
-        #expect(result.attempts == 3)
+        let result = try await Claimant(Strategy.optimistic(attempts: asked), in: store).claim()
+        #expect(result.attempts == checks + 1 && store.asked.value == checks + 1)
         #expect(try result.outcome.get().reservation?.state == .held)
     }
 
-    @Test(
-        "An optimistic claim makes at least one attempt, even if fewer are configured",
-        arguments: [(-5, 1), (0, 1), (3, 3)])
-    func optimisticBounds(asked: Int, kept: Int) async throws {
-        let store = ScriptedStore { _, _, _ in .success(.versionConflict) }
-        let result = try await Claimant(Strategy.optimistic(attempts: asked), in: store).claim()
-        #expect(result.attempts == kept)
+    @Test("An uncontended optimistic claim is decided by its version")
+    func optimisticChecksVersion() async throws {
+        let store = ScriptedStore { _, _, rule in
+            #expect(rule == .optimistic(versions: [.counted("shirt"): 1]))
+            return nil
+        }
+        try await store.stockShirts()
+        let result = try await Claimant(Strategy.optimistic(), in: store).claim()
+        #expect(try result.outcome.get().reservation?.state == .held && store.asked.value == 1)
     }
 
     @Test("A failure other than a conflict is not retried")

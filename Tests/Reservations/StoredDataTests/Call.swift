@@ -30,7 +30,7 @@ enum Call: Codable {
         do {
             return try await ask(shop, shop.service)
         } catch let error as ReservationError {
-            return [text(error)]
+            return error.reservation.map(text) ?? [text(error)]
         }
     }
 
@@ -54,8 +54,9 @@ enum Call: Codable {
             case .waiting(let ticket): [text(ticket)]
             }
         case .status(let id, let holder): text(try await service.status(id, for: holder))
-        case .availability(let item): try await service.availability(of: item).map(text)
-        case .ledger: try await service.ledger().map(text)
+        // The service would first release the overdue hold.
+        case .availability(let item): try await shop.store.states(ofItem: item, after: nil, limit: 1_000).map(text)
+        case .ledger: try await service.ledger(limit: 1_000).map(text)
         case .stream(let partition):
             try await shop.queue.read(partition, after: .start, limit: 100, wait: .zero).map {
                 "\($0.position.major)-\($0.position.minor) \($0.request.caller) \($0.request.key) number \($0.number)"
@@ -128,7 +129,7 @@ private func text(_ state: BucketState) -> String {
 
 private func text(_ found: Reservation) -> [String] {
     [
-        "\(found.state.rawValue) \(found.id.uuid) of \(found.holder)",
+        "\(found.storedState.rawValue) \(found.id.uuid) of \(found.holder)",
         "created \(text(found.createdAt)) expires \(text(found.expiresAt)) deadline \(text(found.hardDeadline)) "
             + "resolved \(text(found.resolvedAt))",
     ] + found.lines.map { "\($0.quantity) of \(text($0.bucket))" }

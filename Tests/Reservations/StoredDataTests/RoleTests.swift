@@ -95,7 +95,7 @@ struct RoleTests {
             try await service.inventory.count([StockCount("new", onHand: 3)], actor: "clerk", key: "k").available == [3]
         )
         #expect(
-            try await service.orders.find(ReservationQuery(state: .returned, item: item)).reservations.first?.id
+            try await service.orders.find(ReservationQuery(state: .replaced, item: item)).reservations.first?.id
                 == sale.id)
         let erasure = await #expect(throws: ReservationError.self) { try await service.eraseHolder("ann") }
         #expect(erasure?.code == .misconfigured && erasure?.message.contains("owner") == true)

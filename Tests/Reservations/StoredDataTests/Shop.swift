@@ -31,6 +31,7 @@ struct Shop {
         var configuration = ReservationService.Configuration()
         configuration.strategies[concert.item] = .queued(line)
         configuration.lateConfirmation = .rehold
+        configuration.allowsPastNights = true
         let service = try ReservationService(store: store, configuration: configuration)
         // This throws a clear error in cases where the line would just never open.
         _ = try await store.preparePartitions(lines.partitions)

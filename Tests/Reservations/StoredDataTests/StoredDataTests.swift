@@ -94,7 +94,7 @@ struct StoredDataTests {
             try await Writer.write(fixture)
             let answers = try fixture.answers().flatMap(\.answer)
             let kinds = Bucket.Kind.allCases.map(\.rawValue) + ReservationEvent.Kind.allCases.map(\.rawValue)
-            for word in Reservation.State.allCases.map(\.rawValue) + kinds {
+            for word in Reservation.State.allCases.filter({ $0 != .replaced }).map(\.rawValue) + kinds {
                 #expect(answers.contains { $0.hasPrefix(word) }, "The writer stores no example of \(word).")
             }
             try await expectWhole(fixture)
@@ -177,11 +177,11 @@ struct StoredDataTests {
         #expect(outcome == .staleFence(fenced, seen: Writer.fence))
 
         try await service.restock(.counted("new"), by: 1, actor: "test", key: "new")
-        for item in try await service.inventory.items().map(\.terms.item) {
-            try await service.inventory.set(terms: [ItemTerms(item)], actor: "test")
-            try await service.inventory.reopen(item, actor: "test")
+        for terms in try await service.inventory.items().map(\.terms) {
+            try await service.inventory.set(terms: [ItemTerms(terms.item).ifUnchanged(from: terms)], actor: "test")
+            try await service.inventory.reopen(terms.item, actor: "test")
         }
-        let buckets = Set(try await service.ledger().map(\.bucket))
+        let buckets = Set(try await service.ledger(limit: 1_000).map(\.bucket))
         for (index, state) in try await shop.store.states(of: Array(buckets)).enumerated() {
             if state.available > 0 {
                 let lines = [Line(state.bucket, quantity: state.available)]
@@ -200,7 +200,7 @@ struct StoredDataTests {
         try await shop.service.sweep()
         #expect(try await database.select("SELECT holder FROM reservation WHERE state = 'held'") == [])
         _ = try await shop.store.forgetRequests(olderThan: .seconds(3_600), limit: 1_000)
-        #expect(try await database.select("SELECT caller FROM request") == [])
+        #expect(try await database.select("SELECT caller FROM request WHERE operation <> 'restock'") == [])
         #expect(try await shop.service.audit().findings == [])
     }
 

@@ -59,7 +59,7 @@ struct Writer {
         try await order()
         try await seat()
         try await queue()
-        let ledger = try await shop.service.ledger()
+        let ledger = try await shop.service.ledger(limit: 1_000)
         reads += ledger.filter { $0.kind == .hold }.reduce(into: [(ReservationID?, String)]()) { found, entry in
             if found.last?.0 != entry.reservation { found.append((entry.reservation, entry.actor)) }
         }.compactMap { id, holder in id.map { .status(id: $0, holder: holder) } }

@@ -156,7 +156,7 @@ package func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async t
         let chosen: Strategy =
             switch strategy {
             case .atomic: .atomic
-            case .optimistic: .optimistic(attempts: 100)
+            case .optimistic: .optimistic()
             case .pessimistic: .pessimistic()
             case .locked: .locked(bed.locks)
             }

@@ -121,10 +121,10 @@ extension StoreConformance {
             "The number of recent keys that were forgotten")
         // Retry, because a store whose clock counts milliseconds may not yet see the keys as older than now.
         var forgotten = 0
-        for _ in 0..<10_000 where forgotten < 2 {
+        for _ in 0..<10_000 where forgotten < 1 {
             forgotten += try await rig.store.forgetRequests(olderThan: .zero, limit: 1)
         }
-        try same(forgotten, 2, "Forgotten keys (the restock's and the claim's)")
+        try same(forgotten, 1, "Forgotten keys")
         _ = try await rig.store.claim(claim(), by: .atomic).expectHeld()
         try await rig.expect(a, held: 2)
     }

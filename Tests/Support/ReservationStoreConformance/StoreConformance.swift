@@ -111,7 +111,7 @@ extension ResolutionOutcome {
     }
 
     func expectConflict(_ state: Reservation.State, line: Int = #line) throws(ContractViolation) {
-        guard case .conflict(let reservation) = self, reservation.state == state else {
+        guard case .conflict(let reservation) = self, reservation.storedState == state else {
             throw ContractViolation("Expected a conflict with \(state), but got \(self) (\(line)).")
         }
     }

@@ -75,7 +75,7 @@ package func withRig(
             switch strategy {
             case .atomic: .atomic
             // Many concurrent carts cause more conflicts than the default number of attempts allows for.
-            case .optimistic: .optimistic(attempts: 100)
+            case .optimistic: .optimistic()
             case .pessimistic: .pessimistic()
             case .locked: .locked(bed.locks)
             }

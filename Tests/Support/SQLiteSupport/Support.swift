@@ -58,7 +58,7 @@ package enum TestedStrategy: String, CaseIterable, Sendable {
         switch self {
         case .atomic: .atomic
         // Many concurrent carts cause more conflicts than the default number of attempts allows for.
-        case .optimistic: .optimistic(attempts: 100)
+        case .optimistic: .optimistic()
         case .pessimistic: .pessimistic(lockTimeout: .seconds(60))
         case .locked: .locked(locks)
         }

@@ -64,7 +64,7 @@ struct Main {
         } else {
             try await sale()
         }
-        let answered = try await service.allBuckets(of: "answered")[0].capacity
+        let answered = try await service.availability(of: "answered")[0].capacity
         let stored = try await store.states(of: buckets).reduce(0) { $0 + $1.held + $1.sold }
         guard stored == answered else {
             throw Failure(message: "\(answered) units were answered, and \(stored) are stored.")
@@ -137,7 +137,7 @@ struct Main {
     private static func meet(_ processes: Int, at name: String, in service: ReservationService) async throws {
         try await service.restock(.counted(name), by: 1, actor: "stock", key: "\(ReservationID.make())")
         let deadline = ContinuousClock.now + .seconds(120)
-        while try await service.allBuckets(of: name)[0].capacity < processes {
+        while try await service.availability(of: name)[0].capacity < processes {
             guard .now < deadline else { throw Failure(message: "Another process has failed.") }
             try await Task.sleep(for: .milliseconds(10))
         }

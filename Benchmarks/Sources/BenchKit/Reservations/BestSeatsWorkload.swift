@@ -89,7 +89,7 @@ struct BestSeatsWorkload {
 
     private func faults(in answers: [PartyProcess.Answer], of item: String) async throws -> Faults {
         var faults = Faults()
-        let states = try await service.allBuckets(of: item)
+        let states = try await service.availability(of: item)
         let held = Set(states.filter { $0.held > 0 }.compactMap { Int($0.bucket.label) })
         let told = answers.flatMap(\.seats)
         faults.oversold = told.count - Set(told).count

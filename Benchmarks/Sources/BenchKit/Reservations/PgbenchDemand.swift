@@ -58,7 +58,7 @@ extension Pgbench {
             case .stays(let prefix):
                 """
                 \(Self.each("'night'::text")), \(Self.each("'\(prefix) ' || :client_id")), \(Self.each("''::text")),
-                    ARRAY(SELECT (date '2027-06-01' + n)::text FROM generate_series(:first::int, :last::int) n)
+                    ARRAY(SELECT (date '2099-06-01' + n)::text FROM generate_series(:first::int, :last::int) n)
                 """
             }
         }

@@ -55,6 +55,8 @@ struct ShopWorkload {
             return situation
         } + [
             carts("4 processes", processes: 4, options: ["confirm"], strategies: ["pessimistic", "optimistic"]),
+            carts("1 process", processes: 1, options: ["confirm"], strategies: ["optimistic"]),
+            carts("16 processes", processes: 16, options: ["confirm"], strategies: ["optimistic"]),
             carts("SQLite, 1 process", processes: 1, options: ["confirm"], store: .sqlite),
             carts("pooler, 16 processes", processes: 16, options: ["confirm", "bystander"], store: .pooled),
             Situation(

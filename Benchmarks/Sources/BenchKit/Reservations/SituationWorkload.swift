@@ -180,5 +180,5 @@ struct Stays {
             calls: try await stage.bench(entrant, .stays(bench), beside: tally))
     }
 
-    private static func date(_ night: Int) -> String { "2027-06-\(night < 10 ? "0" : "")\(night)" }
+    private static func date(_ night: Int) -> String { "2099-06-\(night < 10 ? "0" : "")\(night)" }
 }

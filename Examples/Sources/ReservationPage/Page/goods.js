@@ -15,6 +15,7 @@ import { placeOf } from './places.js';
  * @property {Line[]} lines
  * @property {string} createdAt
  * @property {string} expiresAt
+ * @property {string} hardDeadline
  * @property {number} [expiresInSeconds]
  * @property {string} [reference]
  * @property {string} [replaces]

@@ -10,7 +10,7 @@ import { keyOf, total } from './goods.js';
  */
 
 /** A reservation only moves forward in this list, so a response that arrives out of order can be detected. */
-const PROGRESS = ['held', 'expired', 'cancelled', 'confirmed', 'returned'];
+const PROGRESS = ['held', 'expired', 'cancelled', 'confirmed', 'returned', 'replaced'];
 const SHOWN = ['held', 'confirmed', 'returned'];
 /** @type {Map<string, Known>} */
 const known = new Map();

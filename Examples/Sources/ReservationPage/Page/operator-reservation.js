@@ -14,11 +14,22 @@ import { language } from './words.js';
 const times = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
 const when = (/** @type {string} */ time) => times.format(new Date(time));
 
+/**
+ * Whether this reservation of the order was a sale and has ended. The successor of a sale is never held.
+ * @param {Order[0]} reservation
+ * @param {number} place
+ * @param {Order} order
+ */
+function isEndedSale({ state }, place, order) {
+  const next = order[place + 1];
+  return state === 'returned' || state === 'replaced' && next && next.hardDeadline <= next.createdAt;
+}
+
 /** @param {Order} order */
 function steps(order) {
   return order.map(({ id, lines, createdAt, exchange: isExchange }, place) => {
     const before = order[place - 1];
-    const [step, what] = before?.state === 'returned' && !isExchange
+    const [step, what] = before && isEndedSale(before, place - 1, order) && !isExchange
       ? [states.returned, total(before.lines, lines)]
       : [!before ? t.reserved : isExchange ? t.exchangedFor : before.state === 'expired' ? t.confirmedLate : t.changed, lines];
     return make('li', {}, `${step}: ${name(what)}`, make('p', { class: 'muted' }, `${when(createdAt)} · `, make('code', {}, id)));
@@ -55,7 +66,7 @@ export function entry(order, onAction) {
   const { id, state, holder, reference, replaces, lines, expiresAt } = last;
   // Units that were given up in an exchange do not count as returned.
   const lastExchange = order.map(({ exchange }) => exchange).lastIndexOf(true);
-  const sale = order.slice(Math.max(0, lastExchange)).find(reservation => reservation.state === 'returned') ?? last;
+  const sale = order.slice(Math.max(0, lastExchange)).find(isEndedSale) ?? last;
   const isPartlyReturned = state === 'confirmed' && sale !== last;
   const badge = isPartlyReturned ? t.partlyReturned : state === 'confirmed' && last.exchange ? t.exchanged : states[state];
   const summary = make(

@@ -161,6 +161,8 @@ async function fulfil(wish, id, attempt = 1) {
     byId('line').scrollIntoView({ block: 'nearest' });
     announce(t.inLine(name(wish.lines)));
   } catch (/** @type {any} */ error) {
+    // The request was carried out earlier, and its order has ended since. The buyer has not asked for another.
+    if (error.problem?.reservation) return settle(error.problem.reservation);
     if (!OUTDATED.includes(error.problem?.code)) throw error;
     await lookAgain();
     // A return is not retried on the replacing reservation, because another tab may have returned the same unit.

@@ -15,6 +15,8 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     let proxies: Int
     let timeout: RequestTimeout
     let offer: Offer
+    /// Describes a reservation to its buyer.
+    let describe: @Sendable (Reservation) -> JSON
     let logger: Logger
     let metrics = RequestMetrics()
 
@@ -88,7 +90,8 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     private func problem(for error: any Error) -> Problem {
         switch error {
         case let problem as Problem: return problem
-        case let error as ReservationError: return Problem(error, offer.catalogue)
+        case let error as ReservationError:
+            return Problem(error, offer.catalogue, reservation: error.reservation.map(describe))
         case let error as StoreError: return Problem(ReservationError(reading: error), offer.catalogue)
         case is CancellationError: return Problem(.timedOut, retryAfter: .seconds(1))
         case let error as any HTTPResponseError:

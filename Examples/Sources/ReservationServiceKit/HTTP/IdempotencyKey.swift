@@ -37,6 +37,7 @@ struct IdempotencyKey {
         case reserve(holder: String)
         case confirm(ReservationID, holder: String)
         case extend(ReservationID, holder: String)
+        case `return`(ReservationID, holder: String)
         case restock(Bucket, callers: [String])
     }
 
@@ -65,6 +66,7 @@ struct IdempotencyKey {
         case .reserve(let holder): return [name(holder)]
         case .confirm(let id, let holder): return [name(holder, "confirm", Self.purchase(id))]
         case .extend(let id, let holder): return [name(holder, "extend", Self.purchase(id))]
+        case .return(let id, let holder): return [name(holder, "return", Self.purchase(id))]
         case .restock(let bucket, let callers):
             // Leave an invalid name to the library, which refuses it with a better message.
             let parts = bucket.label + bucket.night

@@ -2,12 +2,14 @@ import Hummingbird
 @_spi(ReservationService) import Reservations
 
 extension Problem {
-    /// - Parameter catalogue: Supplies the item titles that buyers see.
-    package init(_ error: ReservationError, _ catalogue: Catalogue) {
+    /// - Parameters:
+    ///   - catalogue: Supplies the item titles that buyers see.
+    ///   - reservation: The error's reservation as the caller may see it.
+    package init(_ error: ReservationError, _ catalogue: Catalogue, reservation: JSON? = nil) {
         self.init(
             code: error.code.name, status: HTTPResponse.Status(code: error.httpStatus),
             isRetryable: error.isRetryable,
-            retryAfter: error.retryAfter, members: Self.members(of: error)
+            retryAfter: error.retryAfter, members: Self.members(of: error) + [("reservation", reservation)]
         ) { language in error.sentence(in: language) { catalogue.title(of: $0, in: language) } }
     }
 

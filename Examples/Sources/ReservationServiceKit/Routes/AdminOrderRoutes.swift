@@ -23,7 +23,9 @@ struct AdminOrderRoutes {
         router.post("/v1/admin/reservations/{id}/return") { request, context in
             let body = try await request.decoded(OperatorReturn.self, upTo: bytes)
             let (id, actions) = (try context.reservationID, acting(body.reason))
-            guard let lines = body.lines else { return answer(try await actions.giveBack(id)) }
+            guard let lines = body.lines else {
+                return answer(try await actions.giveBack(id, key: request.idempotencyKey?.text))
+            }
             return answer(try await actions.giveBack(lines.cart(), of: id, key: request.requiredKey.text))
         }
         router.post("/v1/admin/reservations/{id}/exchange") { request, context in

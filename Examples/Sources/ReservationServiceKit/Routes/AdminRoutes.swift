@@ -77,7 +77,7 @@ struct AdminRoutes {
         }
         let (actor, caller) = (reason.actor, "operator")
         let key = try await sent.text(for: .restock(bucket, callers: [actor, caller]), in: shop)
-        let state = try await shop.service.restock(bucket, by: body.delta, actor: actor, key: key, of: caller)
+        let state = try await shop.service.restock(bucket, by: body.delta, actor: actor, key: key)
         return .json(
             .members(
                 bucket.members + [

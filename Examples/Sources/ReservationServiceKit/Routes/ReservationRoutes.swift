@@ -37,7 +37,8 @@ struct ReservationRoutes {
             try requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
-                try await shop.service.giveBack(id, for: holder, key: key?.text)
+                let key: String? = try await key?.text(for: .return(id, holder: holder), in: shop)
+                return try await shop.service.giveBack(id, for: holder, key: key)
             }
         }
         router.post("/v1/reservations/{id}/change") { request, context in try await change(request, context) }

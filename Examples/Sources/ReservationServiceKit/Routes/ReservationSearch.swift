@@ -39,7 +39,7 @@ struct ReservationSearch {
     }
 
     private static func filter(_ query: Query, holder: String?) throws -> ReservationQuery {
-        let state = try query.value("state", mustBe: "held, confirmed, cancelled, expired or returned") {
+        let state = try query.value("state", mustBe: "held, confirmed, cancelled, expired, returned or replaced") {
             Reservation.State(rawValue: $0)
         }
         return try ReservationQuery(

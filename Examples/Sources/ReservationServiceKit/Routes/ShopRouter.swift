@@ -42,6 +42,7 @@ package enum ShopRouter {
             limiter: RateLimiter(perSecond: limits.requestsPerSecond, burst: limits.burst),
             admission: shop.admission, backendToken: shop.settings.backendToken, isBehindTLS: shop.settings.isBehindTLS,
             proxies: shop.settings.trustedProxies ?? (shop.settings.isBehindTLS ? 1 : 0),
-            timeout: RequestTimeout(limit: limits.requestTime), offer: shop.offer, logger: shop.logger)
+            timeout: RequestTimeout(limit: limits.requestTime), offer: shop.offer,
+            describe: { shop.json($0, showsHolder: false) }, logger: shop.logger)
     }
 }

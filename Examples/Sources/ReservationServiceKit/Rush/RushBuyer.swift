@@ -118,6 +118,10 @@ struct RushBuyer: Sendable {
         let answer = await patiently(from: turn) {
             try await client.send(.POST, "/v1/reservations", turn: $0, token: token, key: key, body: body)
         }
+        // The request took effect earlier, and its hold has ended since.
+        if let ended = answer?.summary?.reservation {
+            return RushClient.Answer(status: 201, summary: .init(id: ended.id))
+        }
         guard let answer, answer.status == 202, let place = answer.location else { return answer }
         return await waitInLine(place)
     }

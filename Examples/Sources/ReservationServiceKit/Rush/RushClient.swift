@@ -38,9 +38,12 @@ struct RushClient: Sendable {
             let code: String
         }
 
+        struct Ended: Decodable { let id: String }
+
         var id: String?
         var state: String?
         var code: String?
+        var reservation: Ended?
         var problem: Refusal?
     }
 

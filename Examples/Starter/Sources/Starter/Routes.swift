@@ -45,7 +45,7 @@ func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
     }
 
     router.get("stock") { request, context in
-        let totals = try await shop.reservations.inventory.totals(prefix: "")
+        let totals = try await shop.reservations.inventory.totals(prefix: "", limit: 1_000)
         return try context.responseEncoder.encode(totals, from: request, context: context)
     }
 

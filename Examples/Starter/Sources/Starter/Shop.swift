@@ -11,14 +11,14 @@ struct Shop: Sendable {
 
     /// Creates the tickets at the first start. `set` is idempotent, so two processes may start at the same time.
     func stock() async throws {
-        guard try await reservations.allBuckets(of: Self.ticket.item).isEmpty else { return }
+        guard try await reservations.availability(of: Self.ticket.item).isEmpty else { return }
         try await reservations.inventory.set([StockLevel(Self.ticket, capacity: 10)], actor: "starter")
     }
 
     /// Reads from one database and writes to another. The fence keeps an older report from overwriting a newer one.
     func updateReport() async throws -> String {
         try await locks.withFence("report", attempts: 3) { token in
-            let sold = try await reservations.allBuckets(of: Self.ticket.item).first?.sold ?? 0
+            let sold = try await reservations.availability(of: Self.ticket.item).first?.sold ?? 0
             let report = "Tickets sold: \(sold)"
             try await documents.save(report, as: "report", token: token)
             return report

@@ -107,6 +107,6 @@ struct LayoutImportTests {
     @Test("The columns Position, Rank and Section are ignored in a file without seats and rows")
     func otherMeanings() async throws {
         let shop = try await TestShop("item,capacity,Position,Rank,Section\nmug,5,-1,top,kitchen")
-        #expect(try await shop.service.allBuckets(of: "mug").map(\.capacity) == [5])
+        #expect(try await shop.service.availability(of: "mug").map(\.capacity) == [5])
     }
 }

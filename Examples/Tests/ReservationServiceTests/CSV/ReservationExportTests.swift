@@ -47,7 +47,7 @@ struct ReservationExportTests {
 
     @Test(
         "Replaced reservations are exported as changed, and the returned quantities add up to the units returned",
-        arguments: [nil, Reservation.State.returned])
+        arguments: [nil, Reservation.State.replaced])
     func outcomes(state: Reservation.State?) async throws {
         let service = try await TestShop("item,capacity\na,20\nb,20").service
         let a = { (quantity: Int) in Line(.counted("a"), quantity: quantity) }
@@ -64,13 +64,13 @@ struct ReservationExportTests {
         let rows = text.split(whereSeparator: \.isNewline).dropFirst().map {
             $0.split(separator: ",", omittingEmptySubsequences: false)
         }
-        let returned = [
-            "a returned changed 1", "a returned changed 1", "a returned returned 4", "b returned changed 0",
-            "b returned changed 0",
+        let replaced = [
+            "a replaced changed 0", "a replaced changed 1", "a replaced changed 1", "b replaced changed 0",
+            "b replaced changed 0",
         ]
-        let others = ["a cancelled changed 0", "a confirmed confirmed 0", "b confirmed confirmed 0"]
+        let others = ["a returned returned 4", "a confirmed confirmed 0", "b confirmed confirmed 0"]
         #expect(
             rows.map { "\($0[4]) \($0[1]) \($0[13]) \($0[14])" }.sorted()
-                == (returned + (state == nil ? others : [])).sorted())
+                == (replaced + (state == nil ? others : [])).sorted())
     }
 }

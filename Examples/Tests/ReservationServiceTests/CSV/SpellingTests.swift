@@ -52,7 +52,7 @@ struct SpellingTests {
         try await shop.service.inventory.set(ids.map { StockLevel(.counted($0), capacity: 1) }, actor: "test")
         try await shop.load("item,capacity\n'10452,5")
         #expect(try await items(of: shop) == ["'10452"])
-        #expect(try await shop.service.allBuckets(of: "'10452").map(\.capacity) == [5])
+        #expect(try await shop.service.availability(of: "'10452").map(\.capacity) == [5])
     }
 
     @Test("An export recreates an item whose id has that apostrophe", arguments: [true, false])

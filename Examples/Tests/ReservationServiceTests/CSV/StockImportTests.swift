@@ -16,7 +16,7 @@ struct StockImportTests {
     @Test("An import of capacities is idempotent")
     func twice() async throws {
         #expect(try await shop.load(Self.stock) == ["Nothing to change. Capacities: 0 new, 0 changed, 3 unchanged."])
-        #expect(try await service.ledger().count == 3)
+        #expect(try await service.ledger(limit: 1_000).count == 3)
     }
 
     @Test("A dry run reports what the import then does")
@@ -25,7 +25,7 @@ struct StockImportTests {
         let report = ["shirt", "  capacity: 5 -> 7", "  limit: (none) -> 2"]
         #expect(try await shop.load(text, dryRun: true).starts(with: report))
         #expect(try await shop.load(text).starts(with: report))
-        #expect(try await service.allBuckets(of: "shirt").map(\.capacity) == [7])
+        #expect(try await service.availability(of: "shirt").map(\.capacity) == [7])
     }
 
     @Test("A missing column keeps a term, an empty one removes it, and a closed item stays closed")
@@ -69,7 +69,7 @@ struct StockImportTests {
         try await service.inventory.set(
             ["A1", "A2", "Own"].map { StockLevel(.seat("concert", $0), capacity: 1) }, actor: "test")
         #expect(try await shop.load("item,seat\nconcert,A1").contains("  seat A2: 1 -> 0"))
-        #expect(try await service.allBuckets(of: "concert").map(\.capacity) == [1, 0, 1])
+        #expect(try await service.availability(of: "concert").map(\.capacity) == [1, 0, 1])
     }
 
     @Test("An item or seat whose kind or spelling differs from the stored one is refused")

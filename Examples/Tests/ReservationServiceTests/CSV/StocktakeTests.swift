@@ -22,13 +22,13 @@ struct StocktakeTests {
         for file in [text, "On_hand;Item;Name\r\n1;cap;Cap\r\n6.0;shirt;"] {
             #expect(try await shop.load(file).contains("  keeps 4 on hand, not the file's 6"))
         }
-        #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [3])
+        #expect(try await shop.service.availability(of: "shirt").map(\.available) == [3])
         #expect(try await shop.service.inventory.items().first?.terms.attributes["name"] == "Cap")
         #expect(
             try await shop.load(text, options: .init(countsAgain: true)).contains {
                 $0.contains("higher than the store expected")
             })
-        #expect(try await shop.service.allBuckets(of: "shirt").map(\.available) == [5])
+        #expect(try await shop.service.availability(of: "shirt").map(\.available) == [5])
     }
 
     @Test("A repeated count that is below the current stock refuses the whole file, unless --count-again is given")
@@ -40,7 +40,7 @@ struct StocktakeTests {
         #expect(causes.count == 1 && causes[0].hasPrefix("row 3") && causes[0].contains("--count-again"), "\(causes)")
         #expect(try await shop.service.inventory.items().last?.terms.attributes["name"] == "Mug 7")
         try await shop.load(night(0), options: .init(countsAgain: true))
-        #expect(try await shop.service.allBuckets(of: "cap").map(\.available) == [0])
+        #expect(try await shop.service.availability(of: "cap").map(\.available) == [0])
     }
 
     @Test("A count below the held units is refused")
@@ -77,7 +77,7 @@ struct StocktakeTests {
         #expect(advised == ["item=\(item)", "on_hand=\(units)", "capacity=\(units)"], "\(causes)")
         #expect(causes.last?.contains("\"\(units)\"") == true)
         try await shop.load(text, columns: [.item: item.uppercased(), .onHand: units])
-        #expect(try await shop.service.allBuckets(of: "woo-cap").map(\.available) == [12])
+        #expect(try await shop.service.availability(of: "woo-cap").map(\.available) == [12])
     }
 
     @Test(

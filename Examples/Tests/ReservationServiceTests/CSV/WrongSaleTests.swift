@@ -145,7 +145,7 @@ struct WrongSaleTests {
             file.notes.count { $0.hasPrefix("Skipped row") } == 3 && file.notes.count { $0.hasSuffix("as 0.") } == 2)
         _ = try await StockImport(file, into: shop.store).run()
         #expect(
-            try await shop.service.inventory.totals(prefix: "").map { "\($0.item) \($0.available)" } == [
+            try await shop.service.inventory.totals(prefix: "", limit: 1_000).map { "\($0.item) \($0.available)" } == [
                 "bag 0", "cap 0", "mug 5",
             ])
         for refused in ["item,on_hand\nmug,many", "item,seat\ng,1\n,2", "item,on_hand\nmug,"] {
@@ -163,7 +163,7 @@ struct WrongSaleTests {
         #expect(try await shop.causes(plan)[0].contains("--item ID"))
         for item in ["friday", "saturday"] {
             try await shop.load(plan, item: item)
-            #expect(try await shop.service.allBuckets(of: item).count == 2)
+            #expect(try await shop.service.availability(of: item).count == 2)
         }
         await #expect(throws: ImportRefusal.self) { try await shop.load("item,seat\ng,A1", item: "sunday") }
         #expect(try await shop.load("item,seat\ng,A1", columns: [.item: ""], item: "sunday").first == "sunday (new)")

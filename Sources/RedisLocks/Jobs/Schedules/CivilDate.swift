@@ -8,7 +8,7 @@ package struct CivilDate: Hashable, Sendable {
     package let month: Int
     package let day: Int
 
-    init(number: Int64) {
+    package init(number: Int64) {
         // The estimate may be late by a year.
         var year: Int64 = 1970 + ((number + 2) * 400).dividedRoundingDown(by: 146_097)
         if Self.number(ofYear: year, month: 1) > number { year -= 1 }

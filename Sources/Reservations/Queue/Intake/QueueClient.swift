@@ -179,9 +179,9 @@ struct QueueClient: Sendable {
             CallSpan.current?.record(outcome: "queued")
             return (.queued(ticket), entered.news)
         case .decided(let outcome):
-            let reservation = try await result(of: .decided(outcome), seats: seats).get()
-            caller.telemetry.replayed("reserve", by: strategy, since: start)
-            return (.reserved(reservation), nil)
+            return (
+                .reserved(try await reserver.answer(outcome, to: claim, by: strategy, attempts: 1, since: start)), nil
+            )
         case .key(let problem): throw .keyProblem(problem, attempts: 1)
         case .full(let waiting):
             throw .queueFull(waiting: waiting, serviceTime: line.board.serviceTime(in: entered.partition))

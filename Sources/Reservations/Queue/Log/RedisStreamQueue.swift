@@ -69,13 +69,14 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     ///     Cluster, in the same form as for `LockNodes`.
     ///   - configuration: The key prefix, timeout and credentials.
     ///   - logger: The logger that reports if the server may evict keys, stops accepting the login, or refuses
-    ///     announcements, which makes buyers get their results late. By default, nothing is logged.
+    ///     announcements, which makes buyers get their results late. By default, warnings and errors go to swift-log.
     /// - Throws: ``QueueError/Code/misconfigured`` if the URL or the configuration is invalid, or if the process has
     ///   reached its limit of open files.
     public init(
         _ url: String, configuration: Configuration = Configuration(),
-        logger: Logger = Logger(label: "reservations", factory: { _ in SwiftLogNoOpLogHandler() })
+        logger: Logger? = nil
     ) throws(QueueError) {
+        let logger: Logger = logger ?? .warnings(label: "reservations")
         guard !configuration.prefix.contains(where: { $0 == "{" || $0 == "}" }) else {
             throw QueueError(.misconfigured, "`prefix` must not contain braces.")
         }

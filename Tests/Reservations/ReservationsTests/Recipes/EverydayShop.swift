@@ -5,7 +5,7 @@ import Synchronization
 /// Copies of the recipes for a shop, on a store whose clock the test sets. Each unit costs 10.
 final class EverydayShop: Sendable {
     struct NotYours: Error {}
-    struct InThePast: Error {}
+    struct NoSuchSeat: Error {}
     struct NotFinished: Error {}
     struct ProviderIsDown: Error {}
 
@@ -15,6 +15,7 @@ final class EverydayShop: Sendable {
         let brokenRooms = Mutex<[String: Int]>([:])
 
         func order(_ id: ReservationID) async throws -> (holder: String, owner: String)? { orders.withLock { $0[id] } }
+        func isPayment(_ reference: String) async throws -> Bool { reference != "free" }
         func usableRooms(_ room: String, on night: String) async throws -> Int {
             2 - brokenRooms.withLock { $0[night] ?? 0 }
         }
@@ -56,8 +57,9 @@ final class EverydayShop: Sendable {
         while true {
             let history = try await service.orders.history(of: id, for: buyer)
             let cart = history[history.count - 1]
-            let lines = cart.lines.filter { $0.bucket != line.bucket } + [line]
+            let lines = cart.lines.filter { $0.bucket != line.bucket } + (line.quantity == 0 ? [] : [line])
             do {
+                if lines.isEmpty { return try await service.cancel(cart.id, for: buyer) }
                 return try await service.orders.change(cart.id, to: lines, for: buyer, key: UUID().uuidString)
             } catch {
                 guard case .alreadyChanged = error.code else { throw error }
@@ -77,7 +79,7 @@ final class EverydayShop: Sendable {
         let history = try await service.orders.history(of: id, for: row.holder)
         let sale = history[history.count - 1]
         _ = try await service.orders.giveBack(sale.lines, of: sale.id, for: row.holder, key: "rest")
-        if let payment = sale.reference {
+        if let payment = sale.reference, try await db.isPayment(payment) {
             try await refundOnce(payment, amount: price(of: sale.lines), key: "rest-\(sale.id)")
         }
     }
@@ -89,7 +91,7 @@ final class EverydayShop: Sendable {
         var next: ReservationID?
         repeat {
             let page = try await service.orders.find(ReservationQuery(holder: buyer), after: next)
-            for last in page.reservations where last.replacedBy == nil && [.confirmed, .returned].contains(last.state) {
+            for last in page.reservations where [.held, .confirmed, .returned].contains(last.state) {
                 orders.append((try await service.orders.history(of: last.id, for: buyer)[0], last))
             }
             next = page.next
@@ -99,18 +101,6 @@ final class EverydayShop: Sendable {
     // end
 
     // begin: docs/recipes/shop.md
-    func freeRooms(_ room: String, arrival: String, departure: String, today: String) async throws -> Int {
-        let nights = try await service.availability(of: room, arrival: arrival, departure: departure)
-        return arrival < today ? 0 : nights.map(\.available).min() ?? 0
-    }
-
-    func book(_ room: String, arrival: String, departure: String, today: String, key: String) async throws
-        -> Reservation
-    {
-        guard arrival >= today else { throw InThePast() }
-        return try await service.reserve(Line.stay(room, arrival: arrival, departure: departure), for: buyer, key: key)
-    }
-
     func stock(_ room: String, from first: String, until end: String) async throws -> [String] {
         var levels: [StockLevel] = []
         var overbooked: [String] = []
@@ -133,12 +123,16 @@ final class EverydayShop: Sendable {
     }
 
     func move(_ seat: String, toHouse: Bool) async throws {
+        // Otherwise a mistyped label would create a second seat.
+        guard try await service.inventory.seats(of: "concert").contains(where: { $0.label == seat }) else {
+            throw NoSuchSeat()
+        }
         try await service.inventory.set(levels(of: seat, isHouse: toHouse), actor: "box office")
     }
 
     func loadHall(_ seats: [String]) async throws {
         let house = Set(
-            try await service.allBuckets(of: "concert-house").filter { $0.capacity > 0 }.map(\.bucket.label))
+            try await service.availability(of: "concert-house").filter { $0.capacity > 0 }.map(\.bucket.label))
         try await service.inventory.set(
             seats.flatMap { levels(of: $0, isHouse: house.contains($0)) }, actor: "box office")
     }
@@ -162,16 +156,15 @@ final class EverydayShop: Sendable {
                 let key = "\(event)-\(order.id)"
                 do {
                     if order.state == .held { try await staff.cancel(order.id) }
-                    guard order.state == .confirmed || order.state == .returned else { continue }
+                    guard [.confirmed, .returned, .replaced].contains(order.state) else { continue }
                     try await staff.giveBack(tickets, of: order.id, key: key)
-                    if let payment = order.reference {
+                    if let payment = order.reference, try await db.isPayment(payment) {
                         try await refundOnce(payment, amount: price(of: tickets), key: key)
                     }
                 } catch {
-                    // If another call has returned or exchanged these tickets before, its caller refunds them.
-                    if order.state != .returned || (error as? ReservationError)?.httpStatus != 409 {
-                        errors.append(error)
-                    }
+                    // If another call had ended this reservation before, its caller refunds the tickets.
+                    let hadEnded = order.state == .returned || order.state == .replaced
+                    if !hadEnded || (error as? ReservationError)?.httpStatus != 409 { errors.append(error) }
                 }
             }
             next = page.next

@@ -23,7 +23,7 @@ struct EverydayShopTests {
     }
 
     private func taken(_ item: String) async throws -> Int {
-        try await service.allBuckets(of: item).reduce(0) { $0 + $1.held + $1.sold }
+        try await service.availability(of: item).reduce(0) { $0 + $1.held + $1.sold }
     }
 
     @Test("Each copy of a recipe has the same code as its page")
@@ -41,6 +41,11 @@ struct EverydayShopTests {
         }
         let carts = try await service.orders.find(ReservationQuery(holder: "ann", state: .held)).reservations
         #expect(carts.map(\.lines) == [[line("cap"), line("gala"), line("shirt", 2)]])
+        for _ in 0..<2 {
+            #expect(try await shop.put(line("gala", 0), intoCart: id).lines == [line("cap"), line("shirt", 2)])
+        }
+        let single = try await service.reserve([line("cap")], for: "ann").id
+        for _ in 0..<2 { #expect(try await shop.put(line("cap", 0), intoCart: single).state == .cancelled) }
         shop.advance(by: 600)
         #expect(try await refusalCode { try await shop.put(line("cap", 2), intoCart: id) }?.name == "hold-expired")
     }
@@ -60,6 +65,9 @@ struct EverydayShopTests {
         await #expect(throws: EverydayShop.ProviderIsDown.self) { try await shop.giveBack(hold.id, askedBy: "bob") }
         shop.provider.withLock { $0 = { _ in } }
         for _ in 0..<2 { try await shop.giveBack(hold.id, askedBy: "bob") }
+        let free = try await buy([line("cap")], payment: "free")
+        shop.db.orders.withLock { $0[free.id] = ("ann", "ann") }
+        try await shop.giveBack(free.id, askedBy: "ann")
         #expect(try await taken("gala") == 0 && shop.refunds == ["pay-ann 20"])
     }
 
@@ -76,37 +84,39 @@ struct EverydayShopTests {
         let rest = try await service.orders.giveBack([line("cap")], of: better.id, for: "ann", key: "return")
         let orders = try await shop.myOrders()
         #expect(orders.count == 102 && orders.last?.first.createdAt == old.createdAt && orders.last?.current == rest)
+        shop.advance(by: 1)
+        let unpaid = try await service.reserve([line("cap")], for: "ann")
+        #expect(try await shop.myOrders().first?.current == unpaid)
     }
 
-    @Test("A search offers no night without stock or in the past, and a broken room stays off sale")
+    @Test("A broken room stays off sale, and an overbooked night is reported, also while the hotel is closed")
     func hotel() async throws {
         func free(_ arrival: Int, _ departure: Int) async throws -> Int {
-            try await shop.freeRooms(
-                "double", arrival: "2031-03-0\(arrival)", departure: "2031-03-0\(departure)", today: "2031-03-02")
+            try await service.availability(
+                of: "double", arrival: "2099-03-0\(arrival)", departure: "2099-03-0\(departure)"
+            )
+            .map(\.available).min() ?? 0
         }
         func stock() async throws -> [String] {
-            try await shop.stock("double", from: "2031-03-01", until: "2031-03-06")
-        }
-        func book(_ arrival: String, key: String) async throws {
-            _ = try await shop.book("double", arrival: arrival, departure: "2031-03-06", today: "2031-03-02", key: key)
+            try await shop.stock("double", from: "2099-03-01", until: "2099-03-06")
         }
         #expect(try await stock() == [])
-        try await shop.store.stock(.night("double", "2031-03-09"), 2)
-        #expect(try await [free(2, 6), free(4, 7), free(1, 3)] == [2, 0, 0] as [Int])
-        await #expect(throws: EverydayShop.InThePast.self) { try await book("2031-03-01", key: "late") }
-        for key in ["first", "second"] { try await book("2031-03-05", key: key) }
-        shop.db.brokenRooms.withLock { $0 = ["2031-03-04": 1, "2031-03-05": 1] }
-        for _ in 0..<2 { #expect(try await stock() == ["2031-03-05"]) }
+        for _ in 0..<2 { _ = try await service.reserve([Line(.night("double", "2099-03-05"))], for: "ann") }
+        try await service.inventory.close("double", actor: "hotel")
+        shop.db.brokenRooms.withLock { $0 = ["2099-03-04": 1, "2099-03-05": 1] }
+        for _ in 0..<2 { #expect(try await stock() == ["2099-03-05"]) }
+        try await service.inventory.reopen("double", actor: "hotel")
         #expect(try await [free(2, 4), free(4, 5), free(5, 6)] == [2, 1, 0] as [Int])
     }
 
     @Test("A house seat stays off public sale after a refused gift, and after the hall is loaded again")
     func houseSeats() async throws {
         func onSale() async throws -> [String] {
-            try await service.allBuckets(of: "concert").filter { $0.available > 0 }.map(\.bucket.label)
+            try await service.availability(of: "concert").filter { $0.available > 0 }.map(\.bucket.label)
         }
         try await shop.loadHall(["A1", "A2", "A3"])
         try await shop.move("A1", toHouse: true)
+        await #expect(throws: EverydayShop.NoSuchSeat.self) { try await shop.move("a3", toHouse: false) }
         try await buy([Line(.seat("concert", "A2"))], payment: "pay")
         await #expect(throws: ReservationError.self) { try await shop.move("A2", toHouse: true) }
         for _ in 0..<10 { _ = try await service.reserve([line("cap")], for: "greedy") }
@@ -115,10 +125,12 @@ struct EverydayShopTests {
         for _ in 0..<2 { #expect(try await shop.giveAway("A1", to: "critic", key: "gift").state == .confirmed) }
         try await shop.loadHall(["A1", "A2", "A3"])
         #expect(try await onSale() == ["A3"])
-        #expect(try await service.allBuckets(of: "concert-house").map(\.capacity) == [1, 0, 0])
+        #expect(try await service.availability(of: "concert-house").map(\.capacity) == [1, 0, 0])
     }
 
-    @Test("Everybody is refunded once, although a refund fails and a payment arrives during the first run")
+    @Test(
+        "Everybody is refunded once, although the refund of a mixed order fails, and a payment arrives during the first run"
+    )
     func cancelledEvent() async throws {
         let paysMeanwhile = try await service.reserve([line("gala")], for: "cid")
         let paysLate = try await service.reserve([line("gala")], for: "dan")
@@ -130,7 +142,10 @@ struct EverydayShopTests {
         try await waitUntil("a millisecond has passed") {
             ReservationID.make().description.prefix(13) > paysLate.id.description.prefix(13)
         }
-        try await buy([line("gala")], payment: "failing")
+        try await buy([line("gala")], payment: "free")
+        _ = try await service.orders.change(
+            service.reserve([line("gala")], for: "eve").id, to: [line("cap")], for: "eve", key: "k")
+        try await buy([line("gala"), line("cap")], payment: "failing")
         shop.provider.withLock { provider in
             provider = { [service] payment in
                 guard payment == "failing" else { return }

@@ -80,7 +80,7 @@ struct PaymentRecipeTests {
         let shop = try await Shop()
         let hold = try await shop.hold(changedTo: 5)
         for _ in 0..<2 { _ = try await shop.apply("p", amount: 55, to: hold) }
-        #expect(try await shop.service.allBuckets(of: "a").map(\.sold) == [5] && shop.refunds.withLock(\.isEmpty))
+        #expect(try await shop.service.availability(of: "a").map(\.sold) == [5] && shop.refunds.withLock(\.isEmpty))
     }
 
     @Test("A payment of 100 for two holds does not buy goods for 140")
@@ -91,6 +91,6 @@ struct PaymentRecipeTests {
         _ = try await shop.apply("p", amount: 50, to: unchanged)
         let error = await #expect(throws: ReservationError.self) { try await shop.apply("p", amount: 50, to: raised) }
         #expect(error?.message.contains(/paid for the old hold.*refund the difference/) == true)
-        #expect(try await shop.service.allBuckets(of: "a").map(\.sold) == [5] && shop.refunds.withLock(\.isEmpty))
+        #expect(try await shop.service.availability(of: "a").map(\.sold) == [5] && shop.refunds.withLock(\.isEmpty))
     }
 }

@@ -115,9 +115,6 @@ enum GroupCommitChecks {
     private static func blockedBucket(_ rig: Rig) async throws {
         let a = try await rig.stock(.counted("a"), 9)
         let b = try await rig.stock(.counted("b"), 9)
-        // By default, the rig's optimistic strategy makes a hundred attempts.
-        var rig = rig
-        if rig.strategy.name == "optimistic" { rig.strategy = .optimistic(attempts: 1) }
         let crowd = try Crowd(
             rig, before: { _, buckets in buckets.contains(b) ? StoreError(.busy, "A lock timeout.") : nil })
         _ = try await crowd.block(a)

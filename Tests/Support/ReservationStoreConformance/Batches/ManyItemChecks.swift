@@ -102,7 +102,7 @@ enum ManyItemChecks {
         try await crowd.wait("all claims wait for their rows") { crowd.probe.rowWaits == 20 }
         let answers = await crowd.answers(items[20...].map { crowd.buy([Line($0), Line(popular)], as: $0.item) })
         try same([answers.count { $0 == "held" }, answers.count { $0 == "out-of-stock" }], [15, 5], "The answers")
-        try same(crowd.probe.turns.value > 0, rig.strategy.name != "optimistic", "Whether batches took turns")
+        try check(crowd.probe.turns.value > 0, "No batch took a turn.")
         lock.open()
         try same(Set(await crowd.answers(blocked)), ["held"], "The locked items")
     }

@@ -212,7 +212,7 @@ enum BestSeatChecks {
                 Set(seats.map(\.first)).count == 1 && numbers == Array(numbers[0]..<numbers[0] + count),
                 "\(seats) are not adjacent.")
         }
-        let free = try await shop.service.allBuckets(of: "hall").map { $0.available == 1 }
+        let free = try await shop.service.availability(of: "hall").map { $0.available == 1 }
         try same(free.count { !$0 }, seats.count, "Held seats")
         let blocks = stride(from: 0, to: free.count, by: 9).flatMap { free[$0..<$0 + 9].split(separator: false) }
         let smallestRefused = parties.filter(\.seats.isEmpty).map(\.count).min() ?? 0

@@ -28,11 +28,13 @@ enum ChangeChecks {
         try same([new.expiresAt, new.hardDeadline], [old.expiresAt, old.hardDeadline], "The deadlines")
         try same(try await shop.stored(new), new, "Stored")
         let ended = try await shop.service.status(old.id, for: "ann")
-        try same([ended.state, new.state], [.cancelled, .held], "States")
+        try same([ended.state, new.state], [.replaced, .held], "States")
         try same(
             [ended.replaces, ended.replacedBy, new.replaces, new.replacedBy], [nil, new.id, old.id, nil], "Links")
-        try same(try await shop.service.ledger(ofItem: "a").map(\.kind), [.stock, .hold, .cancel, .hold], "Ledger")
-        try same(try await shop.service.allBuckets(of: "hall").map(\.held), [0, 1, 1], "Seats")
+        try same(
+            try await shop.service.ledger(ofItem: "a", limit: 1_000).map(\.kind), [.stock, .hold, .cancel, .hold],
+            "Ledger")
+        try same(try await shop.service.availability(of: "hall").map(\.held), [0, 1, 1], "Seats")
         try same(try await shop.service.extend(new.id, for: "ann").replaces, old.id, "The link when it is extended")
         try same(try await shop.confirm(new).replaces, old.id, "The link when it is confirmed")
         try await shop.rig.expect(a, held: 0, sold: 3)
@@ -42,7 +44,7 @@ enum ChangeChecks {
         let (a, seats) = (try await shop.stock("a", 4), try await shop.seats(2))
         let old = try await shop.hold(Line(a, quantity: 2), Line(seats[0]))
         let rival = try await shop.hold(Line(a), Line(seats[1]), by: "bob")
-        let ledger = try await shop.service.ledger()
+        let ledger = try await shop.service.ledger(limit: 1_000)
         let code = try await refusalCode { try await shop.change(old, to: Line(a, quantity: 4)) }
         guard case .outOfStock(let shortfalls)? = code else {
             throw ContractViolation("Unexpected refusal: \(code as Any).")
@@ -51,7 +53,7 @@ enum ChangeChecks {
         try await refused(as: "seat-unavailable") { try await shop.change(old, to: Line(seats[1])) }
         try await refused(.unknownBucket(.counted("b"))) { try await shop.change(old, to: Line(.counted("b"))) }
         try same(try await shop.stored(old), old, "The hold after the refused changes")
-        try same(try await shop.service.ledger(), ledger, "Ledger")
+        try same(try await shop.service.ledger(limit: 1_000), ledger, "Ledger")
         try await shop.outlive(rival)
         try await shop.change(old, to: Line(a, quantity: 4), Line(seats[1]))
         try await shop.rig.expect(a, held: 4)
@@ -123,7 +125,7 @@ enum ChangeChecks {
             }
         }
         _ = try await orders.change(served.id, to: [Line(seats[1])], for: "ann", key: "k")
-        try same(try await shop.service.allBuckets(of: "hall").map(\.held), [0, 1, 0], "Seats")
+        try same(try await shop.service.availability(of: "hall").map(\.held), [0, 1, 0], "Seats")
     }
 
     private static func lostAnswers(_ shop: ShopChecker) async throws {

@@ -9,12 +9,12 @@ enum ConsumerChecks {
             try await shop.buy(Line(shop.stock("a", 1)))
             let foreign = try ReservationService(store: InMemoryReservationStore(now: { .distantPast }))
             try await foreign.restock(.counted("a"), by: 1, actor: "stock", key: "k")
-            let own = try await shop.service.ledger()
+            let own = try await shop.service.ledger(limit: 1_000)
             let steps: [(bookmark: String, token: Int64, previous: String?, entry: LedgerEntry?, isSaved: Bool)] = [
                 ("1", 0, "0", nil, false), ("1", 0, nil, own.first, true), ("2", 0, nil, nil, false),
                 ("2", 5, "1", own.last, true),
                 ("3", 4, "2", nil, false), ("3", 5, "1", nil, false),
-                ("3", 5, "2", try await foreign.ledger().first, false),
+                ("3", 5, "2", try await foreign.ledger(limit: 1_000).first, false),
                 ("3", 5, "2", nil, true),
             ]
             var expected: ConsumerPosition?

@@ -21,7 +21,7 @@ enum ErasureChecks {
         _ = try await service.acting(as: "eve", reason: "fraud").cancel(shop.hold(Line(a)).id)
         try await shop.buy(Line(a), by: "bob")
         try await shop.outlive(shop.hold(Line(a)))
-        let (page, states) = (try await service.feed.page(), try await service.allBuckets(of: "a"))
+        let (page, states) = (try await service.feed.page(), try await shop.rig.store.states(of: [a]))
         let erasure = try await service.eraseHolder("ann")
         try same(erasure.reservations, 5, "Reservations")
         let renamed = { (name: String) in name == "ann" ? erasure.pseudonym : name }
@@ -30,7 +30,7 @@ enum ErasureChecks {
         try same(events.map(\.reservation.holder), page.events.map { renamed($0.reservation.holder) }, "Holders")
         try same(events.map(\.bookmark), page.events.map(\.bookmark), "Bookmarks")
         try same(try await service.feed.page(after: page.events[0].bookmark).events.count, events.count - 1, "Events")
-        try same(try await service.allBuckets(of: "a"), states, "Counters")
+        try same(try await shop.rig.store.states(of: [a]), states, "Counters")
         try same(try await service.orders.reservation(rest.id).reference, "payment", "The reference")
         try await refused(.notFound) { try await service.status(rest.id, for: "ann") }
         let again = try await service.eraseHolder("ann")
@@ -67,7 +67,7 @@ enum ErasureChecks {
         try await shop.outlive(shop.hold(Line(a), by: "sweeper"))
         try await shop.service.sweep()
         let pseudonym = try await shop.service.eraseHolder("sweeper").pseudonym
-        try same(try await shop.service.ledger().map(\.actor), ["sweeper", pseudonym, "sweeper"], "Actors")
+        try same(try await shop.service.ledger(limit: 1_000).map(\.actor), ["sweeper", pseudonym, "sweeper"], "Actors")
         try same(try await shop.service.restock(a, by: 5, actor: "sweeper", key: "delivery").capacity, 5, "Restocked")
     }
 

@@ -15,7 +15,7 @@ enum ExchangeChecks {
         try await shop.rig.harness.age(sale.id, by: .seconds(86_400))
         let new = try await shop.exchange(sale, to: Line(seats[1]), Line(seats[2]))
         let old = try await shop.stored(sale)
-        try same([old?.state, new.state], [.returned, .confirmed], "States")
+        try same([old?.state, new.state], [.replaced, .confirmed], "States")
         try same([old?.isExchange, new.isExchange], [false, true], "Which reservation is marked as an exchange")
         try same([old?.replacedBy, new.replaces], [new.id, sale.id], "Links")
         try same(new.reference, "payment", "The reference")
@@ -84,6 +84,6 @@ enum ExchangeChecks {
             try await refusalCode { try await shop.exchange(sale, to: Line(seats[8 + index]), key: "\(index)") }
         }
         try same(late.compactMap { $0?.name }, Array(repeating: "already-changed", count: 3), "Refusals")
-        try same(try await shop.service.allBuckets(of: "hall").count { $0.sold == 1 }, 7, "Sold seats")
+        try same(try await shop.service.availability(of: "hall").count { $0.sold == 1 }, 7, "Sold seats")
     }
 }

@@ -22,7 +22,7 @@ enum HistoryChecks {
         for id in ids {
             let history = try await shop.service.orders.history(of: id, for: "ann")
             try same(history.map(\.id), ids, "The ids")
-            try same(history.map(\.state), [.cancelled, .expired, .returned, .returned, .confirmed], "The states")
+            try same(history.map(\.state), [.replaced, .expired, .replaced, .replaced, .confirmed], "The states")
         }
     }
 

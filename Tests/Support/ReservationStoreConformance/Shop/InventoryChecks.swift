@@ -36,10 +36,10 @@ enum InventoryChecks {
             try same(try await shop.rig.state(of: level.bucket).capacity, level.capacity, "Capacity")
         }
         try check(try await shop.rig.state(of: levels[0].bucket).version > version, "The version has not increased.")
-        let ledger = try await shop.service.ledger()
+        let ledger = try await shop.service.ledger(limit: 1_000)
         try same(Set(ledger.dropFirst(2).map(\.actor)), ["import"], "Actors")
         try same(try await inventory.set(levels, terms: terms, actor: "import"), [], "The second time")
-        try same(try await shop.service.ledger(), ledger, "The ledger after the second time")
+        try same(try await shop.service.ledger(limit: 1_000), ledger, "The ledger after the second time")
     }
 
     private static func commitments(_ shop: ShopChecker) async throws {
@@ -81,7 +81,7 @@ enum InventoryChecks {
         ] {
             try same(try await pointers([good], [ItemTerms("hall"), terms]), ["/terms/1"], "\(terms)")
         }
-        try same(try await shop.service.ledger().count, 1, "Entries")
+        try same(try await shop.service.ledger(limit: 1_000).count, 1, "Entries")
     }
 
     private static func simultaneous(_ shop: ShopChecker) async throws {
@@ -103,7 +103,7 @@ enum InventoryChecks {
         for item in ["a", "c"] { try await inventory.close(item, actor: "x") }
         try same(try await inventory.items().map(\.terms), [ItemTerms("B"), a, ItemTerms("c")], "Terms")
         let other = ItemTerms("a", attributes: ["name": "shirt"])
-        _ = try await inventory.set([], terms: [other], actor: "x")
+        try await shop.replace(other)
         try same(try await inventory.items().map(\.terms), [ItemTerms("B"), other, ItemTerms("c")], "Replaced terms")
         try same(try await inventory.items().map(\.isClosed), [false, true, true], "Closed")
     }

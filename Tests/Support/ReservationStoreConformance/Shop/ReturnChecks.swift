@@ -23,7 +23,7 @@ enum ReturnChecks {
         let rest = try await shop.giveBack(Line(a), Line(seats[0]), of: sale)
         let old = try await shop.stored(sale)
         try same(rest.lines, [Line(a, quantity: 2), Line(seats[1])], "The remainder")
-        try same([old?.state, rest.state], [.returned, .confirmed], "States")
+        try same([old?.state, rest.state], [.replaced, .confirmed], "States")
         try same([old?.reference, rest.reference], ["payment", "payment"], "References")
         try same([old?.replacedBy, rest.replaces], [rest.id, sale.id], "Links")
         try same(try await shop.giveBack(Line(seats[0]), Line(a), of: sale), rest, "Repeated")
@@ -54,8 +54,9 @@ enum ReturnChecks {
                 try await shop.service.acting(as: "eve", reason: "refund").giveBack(
                     [Line(seat)], of: sale.id, key: "own")
             }
-            try same(
-                try await shop.service.giveBack(sale.id, for: "ann", key: "all").state, .returned, "A whole return")
+            try await refused(as: "already-returned") {
+                try await shop.service.giveBack(sale.id, for: "ann", key: "all")
+            }
         }
         let whole = try await shop.service.giveBack(shop.buy(Line(seats[3])).id, for: "ann")
         try await refused(as: "already-returned") { try await shop.giveBack(Line(seats[3]), of: whole) }
@@ -147,7 +148,7 @@ enum ReturnChecks {
         try same(try await desk.giveBack([Line(a)], of: ann.id, key: "k"), rest, "Repeated")
         try same(rest.holder, "ann", "The holder of the remainder")
         try same(try await desk.giveBack(rest.id).state, .returned, "Returned")
-        let entries = try await shop.service.ledger().dropFirst(3)
+        let entries = try await shop.service.ledger(limit: 1_000).dropFirst(3)
         try same(entries.map(\.kind), [.cancel, .confirm, .return, .hold, .confirm, .return], "Ledger")
         try same(Set(entries.map(\.actor)), ["eve: by phone"], "Actors")
     }

@@ -18,7 +18,7 @@ enum SaleWindowChecks {
         let inventory = shop.service.inventory
         let a = try await shop.stock("a", 1)
         let window = try await shop.schedule("a", opens: 1, closes: 2)
-        try await inventory.set(terms: [ItemTerms("a")], actor: "stock", dryRun: true)
+        try await shop.replace(ItemTerms("a"), dryRun: true)
         for closes in [1.0, 0.5, 9_000_000] {
             try await refused(as: "invalid-request") {
                 try await shop.schedule("a", opens: closes == 1 ? 2 : 1, closes: closes)
@@ -34,7 +34,7 @@ enum SaleWindowChecks {
                 error.isRetryable && wait > .seconds(3_000) && wait < .seconds(3_602),
                 "The refusal says to retry after \(wait).")
         }
-        try await inventory.set(terms: [ItemTerms("a")], actor: "stock")
+        try await shop.replace(ItemTerms("a"))
         try await shop.hold(Line(a))
     }
 

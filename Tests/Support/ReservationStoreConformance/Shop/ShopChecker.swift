@@ -7,12 +7,12 @@ extension StoreConformance {
         ChangeChecks.all + ReturnChecks.all + OrderRaceChecks.all + SearchChecks.all + BuyerLimitChecks.all
             + InventoryChecks.all + FeedChecks.all + StocktakeChecks.all + ErasureChecks.all + ExchangeChecks.all
             + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all + TotalsChecks.all + PaymentChecks.all
-            + ConsumerChecks.all + HistoryChecks.all
+            + ConsumerChecks.all + HistoryChecks.all + EndedOrderChecks.all + StockDefaultChecks.all
     }
 
     /// The checks of the best seats and of windows of sale that must pass under each strategy.
     package static var strategyChecks: [ConformanceCheck] {
-        BestSeatChecks.forEachStrategy + SaleWindowChecks.forEachStrategy
+        BestSeatChecks.forEachStrategy + SaleWindowChecks.forEachStrategy + EndedOrderChecks.forEachStrategy
     }
 }
 
@@ -45,7 +45,16 @@ package struct ShopChecker: Sendable {
     }
 
     package func limit(_ item: String, to limit: Int?) async throws {
-        _ = try await service.inventory.set([], terms: [ItemTerms(item, limitPerBuyer: limit)], actor: "stock")
+        try await replace(ItemTerms(item, limitPerBuyer: limit))
+    }
+
+    /// Replaces all terms of an item.
+    package func replace(_ terms: ItemTerms, dryRun: Bool = false) async throws {
+        let stored = try await service.inventory.items().map(\.terms).first {
+            Bucket.counted($0.item) == .counted(terms.item)
+        }
+        try await service.inventory.set(
+            terms: [terms.ifUnchanged(from: stored ?? ItemTerms(terms.item))], actor: "stock", dryRun: dryRun)
     }
 
     @discardableResult
@@ -90,7 +99,7 @@ package struct ShopChecker: Sendable {
             Date(timeIntervalSince1970: Date().timeIntervalSince1970.rounded() + hours * 3_600)
         }
         let window = SaleWindow(opensAt: opens.map(time), closesAt: closes.map(time))
-        try await service.inventory.set(terms: [ItemTerms(item, window: window)], actor: "stock")
+        try await replace(ItemTerms(item, window: window))
         return window
     }
 

@@ -47,7 +47,7 @@ enum StocktakeChecks {
         try await shop.buy(Line(a), Line(b))
         let hold = try await shop.hold(Line(a, quantity: 3))
         let count = StockCount("a", onHand: 2)
-        let ledger = try await shop.service.ledger()
+        let ledger = try await shop.service.ledger(limit: 1_000)
         try await refused(.capacityBelowCommitments(a, committed: 4)) {
             try await inventory.count([StockCount("b", onHand: 1), count], actor: "x", key: "k")
         }
@@ -60,7 +60,7 @@ enum StocktakeChecks {
         ] {
             try await refused(as: "invalid-request") { try await inventory.count(counts, actor: "x", key: "k") }
         }
-        try same(try await shop.service.ledger(), ledger, "The ledger")
+        try same(try await shop.service.ledger(limit: 1_000), ledger, "The ledger")
         try await shop.outlive(hold)
         try same(try await inventory.count([count], actor: "x", key: "k").available, [2], "When the hold has ended")
     }
@@ -74,8 +74,8 @@ enum StocktakeChecks {
                 .isRepetition
         }
         try same(applied.count { $0 }, 1, "Counts that were applied")
-        let before = try await shop.service.ledger().dropFirst().prefix { $0.kind != .stock }
-        let capacity = try await shop.service.allBuckets(of: "a")[0].capacity
+        let before = try await shop.service.ledger(limit: 1_000).dropFirst().prefix { $0.kind != .stock }
+        let capacity = try await shop.service.availability(of: "a")[0].capacity
         try same(capacity, 50 + before.reduce(0) { $0 + $1.soldDelta }, "The capacity")
     }
 }

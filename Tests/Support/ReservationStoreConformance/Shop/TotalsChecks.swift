@@ -19,7 +19,7 @@ enum TotalsChecks {
             ItemTotals(item: "shirt", capacity: 9, held: 0, sold: 3, window: SaleWindow(), isClosed: true),
         ]
         try same(try await inventory.totals(of: ["shirt", "only terms", "hall", "shirt", "none"]), expected, "By name")
-        try same(try await inventory.totals(prefix: ""), expected, "All items")
+        try same(try await inventory.totals(prefix: "", limit: 1_000), expected, "All items")
         try same(try await inventory.totals(prefix: "", limit: 1), [expected[0]], "The first item")
         try same(try await inventory.totals(of: []), [], "An empty list of items")
     }
@@ -45,7 +45,7 @@ enum TotalsChecks {
         }
         let refusals = [
             try await refusalCode { try await inventory.totals(prefix: "", limit: 1001) },
-            try await refusalCode { try await inventory.totals(prefix: "a\0") },
+            try await refusalCode { try await inventory.totals(prefix: "a\0", limit: 1_000) },
             try await refusalCode { try await inventory.totals(of: (0...1000).map { "\($0)" }) },
         ]
         try same(Set(refusals.map { $0?.name }), ["invalid-request"], "The refusals")

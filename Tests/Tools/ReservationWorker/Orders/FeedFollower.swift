@@ -62,7 +62,7 @@ final class FeedFollower: Sendable {
             guard page.events.isEmpty else { return false }
             states = []
             for item in Set(events.flatMap { $0.reservation.lines.map(\.bucket.item) }) {
-                states += try await service.allBuckets(of: item)
+                states += try await service.availability(of: item)
             }
             return try await service.ledger(after: cursor, limit: 1).isEmpty
         }

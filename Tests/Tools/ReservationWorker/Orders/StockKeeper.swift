@@ -6,7 +6,7 @@ import Reservations
 struct StockKeeper: Sendable {
     static let item = "harbour-room"
     /// Several nights, because the lock on a single row would enforce the buyer's limit by itself.
-    static let nights = (1...3).map { Bucket.night(item, "2027-05-0\($0)") }
+    static let nights = (1...3).map { Bucket.night(item, "2099-05-0\($0)") }
     static let limit = 7
     private static let actor = "keeper"
 

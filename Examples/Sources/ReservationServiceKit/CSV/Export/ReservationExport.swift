@@ -53,7 +53,7 @@ package struct ReservationExport: Sendable {
         return reservation.lines.map { line in
             let bucket = line.bucket
             let units = [writer.cell(bucket.item), writer.cell(bucket.label), bucket.night, String(line.quantity)]
-            let back = reservation.state == .returned ? max(0, line.quantity - (kept[bucket] ?? 0)) : 0
+            let back = reservation.storedState == .returned ? max(0, line.quantity - (kept[bucket] ?? 0)) : 0
             return writer.row(
                 order + units + history + [outcome] + (isExchanged ? ["0", "\(back)"] : ["\(back)", "0"]))
         }.joined()
@@ -61,7 +61,7 @@ package struct ReservationExport: Sendable {
 
     /// The reservations that replaced sales after a partial return or an exchange, by their own ids.
     private func successors(of reservations: [Reservation]) async throws -> [ReservationID?: Reservation] {
-        let ids: [ReservationID] = reservations.filter { $0.state == .returned }.compactMap(\.replacedBy)
+        let ids: [ReservationID] = reservations.filter { $0.storedState == .returned }.compactMap(\.replacedBy)
         return try await BulkReader(orders).reservations(ids).reduce(into: [:]) { $0[$1.id] = $1 }
     }
 }

@@ -1,0 +1,68 @@
+import Reactor
+
+#if canImport(FoundationEssentials)
+    import FoundationEssentials
+#else
+    import Foundation
+#endif
+
+/// Releases expired holds before a read of the stock, in a process that runs no sweeper.
+final class SweepOnRead: Sendable {
+    private final class Schedule: Sendable {
+        let sweepers: OutlinedMutex<Int> = OutlinedMutex(0)
+        /// By the store's clock, which also decides when holds expire.
+        let lastSweep: OutlinedMutex<Date> = OutlinedMutex(.distantPast)
+
+        func isDue(for caller: StoreCaller) -> Bool {
+            guard sweepers.withLock({ $0 == 0 }) else { return false }
+            let elapsed: Double = caller.storeTime.timeIntervalSince(lastSweep.withLock { $0 })
+            return abs(elapsed) >= caller.configuration.sweepInterval / .seconds(1)
+        }
+    }
+
+    /// After this time, a read goes on, and a later one releases the rest.
+    private static let patience: Duration = .seconds(5)
+
+    private let caller: StoreCaller
+    private let schedule: Schedule = Schedule()
+    /// Concurrent reads share one sweep.
+    private let batcher: Batcher<Bool, Void, Void>
+
+    init(caller: StoreCaller) {
+        self.caller = caller
+        batcher = Batcher(clock: caller.clock) { _ in
+            BatchLimits(stallTime: Self.patience)
+        } work: { [schedule] _, members, _ in
+            if schedule.isDue(for: caller) {
+                await caller.clock.withTimeout(Self.patience) { await Self.sweep(through: caller) }
+                schedule.lastSweep.withLock { $0 = caller.storeTime }
+            }
+            return members.map { _ in () }
+        }
+    }
+
+    /// Reads from the store, after a sweep if one is due. Both share the call's deadline.
+    func query<Answer: Sendable>(
+        _ operation: String, _ read: @escaping @Sendable () async throws(StoreError) -> Answer
+    ) async throws(ReservationError) -> Answer {
+        try await caller.withDeadline(operation) { [self] () async throws(ReservationError) in
+            if schedule.isDue(for: caller) { await batcher.submit((), key: true) }
+            return try await caller.withRetry(read)
+        }
+    }
+
+    /// Reads do not sweep while `sweeper` runs.
+    func leaving(to sweeper: () async -> Void) async {
+        schedule.sweepers.withLock { $0 += 1 }
+        await sweeper()
+        schedule.sweepers.withLock { $0 -= 1 }
+    }
+
+    /// It stops silently at an error, because a standby or a user who may only read must still serve the read.
+    private static func sweep(through caller: StoreCaller) async {
+        while !Task.isCancelled, let ended = try? await caller.store.expire(nil, limit: Sweeper.batchSize) {
+            caller.telemetry.expired(ended.count)
+            if ended.count < Sweeper.batchSize { return }
+        }
+    }
+}

@@ -11,7 +11,7 @@ struct PlannerStatistics {
             AND strpos(array_to_string(s.most_common_vals::text::text[] || s.histogram_bounds::text::text[], ' '), $1) > 0
         """
 
-    /// Samples each table again whose statistics have the id of an erased holder. In a large shop, that is rare.
+    /// Samples each table again whose statistics have the id of an erased holder.
     func remove(_ holder: String, replacedBy pseudonym: String) async throws(StoreError) {
         do {
             for table in try await store.read(Self.tablesWithSample, [holder]).map({ $0[0] ?? "" }) {

@@ -94,6 +94,9 @@ package struct Catalogue: Sendable {
         item(id)?.label(in: language)
     }
 
+    /// The ledger has the demonstration's stock under this name.
+    package static let demoActor: String = "catalogue"
+
     /// A theatre, a small hall, a counted item, a hotel, and one sale for each strategy, so that they can be compared.
     package static let demo: Catalogue = {
         let seats = "ABCDEFGH".flatMap { row in (1...12).map { Bucket.seat("concert", "\(row)\($0)") } }
@@ -126,7 +129,7 @@ package struct Catalogue: Sendable {
         for item in items where item.isDemo {
             let known = Set(try await service.availability(of: item.id).map(\.bucket))
             for (bucket, capacity) in item.stock where !known.contains(bucket) {
-                try await service.restock(bucket, by: capacity, actor: "catalogue", key: "first-stock-\(bucket)")
+                try await service.restock(bucket, by: capacity, actor: Self.demoActor, key: "first-stock-\(bucket)")
             }
         }
     }

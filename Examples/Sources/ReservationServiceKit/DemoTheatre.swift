@@ -34,7 +34,7 @@ package struct DemoTheatre: Sendable {
                 order += 1
             }
         }
-        try await service.inventory.set(levels, actor: "catalogue")
+        try await service.inventory.set(levels, actor: Catalogue.demoActor)
     }
 
     /// Lets concurrent parties of 2 to 5 ask for the best seats and buy them. Returns each party's seats.

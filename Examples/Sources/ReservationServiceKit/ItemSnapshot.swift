@@ -14,8 +14,10 @@ struct ItemSnapshot: Sendable {
     }
 
     /// The tag includes the terms, because an import may change a name or a limit without changing the version.
+    /// Nor does the end of a night change it.
     func entityTag(in language: ReservationError.Language) -> String {
-        let isBuiltIn = item.isDemo && !item.isClosed && item.limit == nil && item.window == SaleWindow()
+        let isBuiltIn =
+            item.isDemo && item.kind != .night && !item.isClosed && item.limit == nil && item.window == SaleWindow()
         let terms = isBuiltIn ? "" : "-" + shortDigest(of: JSON.members(members(in: language)).text)
         return "\(totals.version)-\(language.rawValue)\(terms)"
     }
@@ -26,6 +28,7 @@ struct ItemSnapshot: Sendable {
                 .members(
                     state.bucket.members.dropFirst() + [
                         ("capacity", .int(state.capacity)), ("held", .int(state.held)), ("sold", .int(state.sold)),
+                        ("available", state.bucket.kind == .night ? .int(state.available) : nil),
                     ])
             })
     }

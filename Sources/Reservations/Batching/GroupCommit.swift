@@ -11,7 +11,6 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     typealias Reply = GroupedAttempt<Answer>
 
     private let bucketsOf: @Sendable (Request) -> [Bucket]
-    private let mayTakeTurns: @Sendable (Kind) -> Bool
     private let batcher: Batcher<QueueKey, Request, Reply>
 
     /// - Parameters:
@@ -20,17 +19,16 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     init(
         store: any BatchingStore, stallTime: Duration, buckets: @escaping @Sendable (Request) -> [Bucket],
         maximumBuckets: @escaping @Sendable (Kind) -> Int? = { _ in nil },
-        mayTakeTurns: @escaping @Sendable (Kind) -> Bool = { _ in true }, work: @escaping Work
+        work: @escaping Work
     ) {
         bucketsOf = buckets
-        self.mayTakeTurns = mayTakeTurns
         batcher = Batcher(clock: .of(store)) { queue in
             // An item's queue runs several batches at once, so that other carts can overtake those with a blocked
             // bucket.
             BatchLimits(
                 places: queue.buckets.isEmpty ? max(store.concurrentBatches, 2) : 3, members: store.maximumBatchSize,
                 buckets: maximumBuckets(queue.kind) ?? .max, stallTime: stallTime,
-                mayTakeTurns: queue.buckets.isEmpty && mayTakeTurns(queue.kind))
+                mayTakeTurns: queue.buckets.isEmpty)
         } broadcast: { reply in
             reply.answer.isOutage ? { _ in Reply(answer: reply.answer) } : nil
         } isSkipped: { reply in
@@ -71,7 +69,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         guard var reply = await batcher.submit(request, key: queue, buckets: buckets) else {
             return Reply(.failure(.cancelledBeforeSending), attempts: 0)
         }
-        if reply.error != nil { reply.batch?.queueTakesTurns = mayTakeTurns(kind) && takesTurns }
+        if reply.error != nil { reply.batch?.queueTakesTurns = takesTurns }
         return reply
     }
 

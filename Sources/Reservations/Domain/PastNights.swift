@@ -4,16 +4,16 @@ import RedisLocks
 ///
 /// A night lasts until noon of the next day. In the last time zone, UTC-12, that is midnight in UTC, so the first night that can
 /// still be booked is yesterday's by UTC.
-struct PastNights {
-    /// `nil` if no night counts as over.
-    private let firstOpen: String?
+package struct PastNights {
+    /// The first night that is not over. It is empty if no night counts as over.
+    package let firstOpen: String
 
     /// - Parameter time: seconds since 1970, or `nil` to allow all nights.
-    init(at time: Double?) {
-        firstOpen = time.map { CivilDate(number: Int64(($0 / 86_400).rounded(.down)) - 1).text }
+    package init(at time: Double?) {
+        firstOpen = time.map { CivilDate(number: Int64(($0 / 86_400).rounded(.down)) - 1).text } ?? ""
     }
 
-    func contains(_ bucket: Bucket) -> Bool { bucket.kind == .night && bucket.night < firstOpen ?? "" }
+    func contains(_ bucket: Bucket) -> Bool { bucket.kind == .night && bucket.night < firstOpen }
 
     /// The error for a request that adds these lines, or `nil` if none of them is over.
     func refusal(of lines: [Line]) -> ReservationError? {

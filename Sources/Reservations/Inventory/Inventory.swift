@@ -330,6 +330,8 @@ public struct Inventory: Sendable {
     {
         let store = try caller.store(as: (any InventoryStore).self)
         let totals = try await service.sweeps.query("totals") { () async throws(StoreError) in try await read(store) }
-        return totals.sorted { $0.item.utf8.lexicographicallyPrecedes($1.item.utf8) }
+        return (caller.configuration.allowsPastNights ? totals.map { $0.excluding(0) } : totals).sorted {
+            $0.item.utf8.lexicographicallyPrecedes($1.item.utf8)
+        }
     }
 }

@@ -17,6 +17,7 @@ package struct ItemCondition: Sendable, Hashable {
 
     private let terms: Terms
     private let locations: [Bucket: SeatLocation]?
+    var allowsUnplacedSeats: Bool = false
 
     init(_ terms: ItemTerms, seats: [Seat]?) {
         self.terms = Terms(terms)
@@ -33,7 +34,7 @@ package struct ItemCondition: Sendable, Hashable {
         _ new: ItemTerms, at index: Int, levels: [StockLevel], stored: ItemTerms?, seats: [Seat]?
     ) throws(StoreError) {
         let found = ItemCondition(stored ?? ItemTerms(new.item), seats: seats)
-        guard found != self else { return }
+        guard found.terms != terms || found.locations != locations else { return }
         var moved = locations
         for level in levels where level.location != nil && level.bucket.item.hasSameBytes(as: new.item) {
             moved?[level.bucket] = level.location

@@ -70,6 +70,14 @@ public struct ItemTerms: Sendable, Hashable {
         return conditional
     }
 
+    /// Lets a conditional first layout leave out seats. The example service's import checks that itself, and reports them.
+    @_spi(ReservationService)
+    public func allowingUnplacedSeats() -> ItemTerms {
+        var allowing: ItemTerms = self
+        allowing.condition?.allowsUnplacedSeats = true
+        return allowing
+    }
+
     /// Takes each value that these terms do not give from `stored`.
     func completed(from stored: ItemTerms) -> ItemTerms {
         let window = SaleWindow(

@@ -13,8 +13,11 @@ public struct ItemTotals: Sendable, Hashable, Codable {
     /// Whether the item was closed with ``Inventory/close(_:actor:)``. The ``window`` does not affect this value.
     public let isClosed: Bool
 
-    /// The number of units that are neither held nor sold.
-    public var available: Int { capacity - held - sold }
+    /// The free units of nights that are over. It is `nil` if there are none, so that other totals are encoded without it.
+    var lapsed: Int?
+
+    /// The number of units that are neither held nor sold, without those of nights that are over.
+    public var available: Int { capacity - held - sold - (lapsed ?? 0) }
 
     /// Creates the totals of an item. Only authors of stores need this initializer.
     ///
@@ -32,6 +35,13 @@ public struct ItemTotals: Sendable, Hashable, Codable {
         self.sold = sold
         self.window = window
         self.isClosed = isClosed
+    }
+
+    /// - Parameter units: the free units of nights that are over.
+    package func excluding(_ units: Int) -> ItemTotals {
+        var totals: ItemTotals = self
+        totals.lapsed = units == 0 ? nil : units
+        return totals
     }
 }
 

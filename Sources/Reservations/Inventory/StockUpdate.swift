@@ -60,9 +60,9 @@ struct StockUpdate {
         }
     }
 
-    /// The items whose seats the caller has read, and so leaves without a location on purpose.
+    /// The items whose seats the caller leaves without a location on purpose.
     var surveyedItems: Set<Bucket> {
-        Set(terms.filter { $0.condition?.includesSeats == true }.map { .counted($0.item) })
+        Set(terms.filter { $0.condition?.allowsUnplacedSeats == true }.map { .counted($0.item) })
     }
 
     /// Checks that an item's first locations cover all seats on sale. From then on, no seat is placed by its label.

@@ -361,13 +361,15 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
     /// Reads the totals of these items. See ``InventoryStore/totals(of:)``.
     public func totals(of items: [String]) async throws(StoreError) -> [ItemTotals] {
         let wanted = Set(items.map(Bucket.counted))
-        return try await transaction(.read) { (tables, _) in tables.totals(where: wanted.contains) }
+        return try await transaction(.read) { (tables, _) in tables.totals(at: date, where: wanted.contains) }
     }
 
     /// Reads the totals of a range of items. See ``InventoryStore/totals(from:before:limit:)``.
     public func totals(from first: String, before end: String?, limit: Int) async throws(StoreError) -> [ItemTotals] {
         try await transaction(.read) { (tables, _) in
-            let all = tables.totals { item in item >= .counted(first) && end.map { item < .counted($0) } ?? true }
+            let all = tables.totals(at: date) { item in
+                item >= .counted(first) && end.map { item < .counted($0) } ?? true
+            }
             return Array(all.prefix(max(limit, 0)))
         }
     }

@@ -61,15 +61,18 @@ package struct MemoryTables: Sendable {
     }
 
     /// - Parameter isWanted: receives each item as its counted bucket, so that names are compared byte by byte.
-    func totals(where isWanted: (Bucket) -> Bool) -> [ItemTotals] {
+    func totals(at now: Date, where isWanted: (Bucket) -> Bool) -> [ItemTotals] {
         let byItem = Dictionary(grouping: rows.filter { isWanted(.counted($0.key.item)) }) {
             Bucket.counted($0.key.item)
         }
+        let past = PastNights(at: now.timeIntervalSince1970)
         return byItem.sorted { $0.key < $1.key }.map { item, rows in
+            let lapsed: [Int] = rows.filter { past.contains($0.key) }.map { $1.capacity - $1.held - $1.sold }
             let sum = { (counter: KeyPath<Row, Int>) in rows.reduce(0) { $0 + $1.value[keyPath: counter] } }
             return ItemTotals(
                 item: item.item, capacity: sum(\.capacity), held: sum(\.held), sold: sum(\.sold),
-                window: items[item]?.terms.window ?? SaleWindow(), isClosed: items[item]?.isClosed ?? false)
+                window: items[item]?.terms.window ?? SaleWindow(), isClosed: items[item]?.isClosed ?? false
+            ).excluding(lapsed.reduce(0, +))
         }
     }
 

@@ -29,7 +29,13 @@ public struct BulkReader: Sendable {
 
     /// Visits each bucket of these items once, and keeps only one page in memory.
     public func forEachState(ofItems items: [String], _ visit: (BucketState) -> Void) async throws(ReservationError) {
-        try await forEachRow("availability", ofItems: items, visit: visit) {
+        let past: PastNights = caller.pastNights
+        func mark(_ state: BucketState) {
+            var marked: BucketState = state
+            if past.contains(state.bucket) { marked.isOffSale = true }
+            visit(marked)
+        }
+        try await forEachRow("availability", ofItems: items, visit: mark) {
             (names, last: BucketState?) async throws(StoreError) in
             guard let bulkStore else {
                 return try await caller.store.states(ofItem: names[0], after: last?.bucket, limit: Self.rowsPerPage)

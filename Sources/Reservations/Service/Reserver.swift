@@ -25,7 +25,6 @@ final class Reserver: Sendable {
             let claims = GroupCommit<StrategyKey, Claim, StrategyResult>(
                 store: store, stallTime: stallTime, buckets: { $0.cart.buckets },
                 maximumBuckets: { $0.strategy.maximumBatchBuckets },
-                mayTakeTurns: { $0.strategy.mayTakeTurns },
                 work: { key, members, mode in
                     let batch = ClaimBatch(
                         members: members, store: store, clock: caller.clock, mode: mode, stallTime: stallTime)

@@ -10,18 +10,17 @@ import Reactor
 final class SweepOnRead: Sendable {
     private final class Schedule: Sendable {
         let sweepers: OutlinedMutex<Int> = OutlinedMutex(0)
-        /// By the store's clock, which also decides when holds expire.
-        let lastSweep: OutlinedMutex<Date> = OutlinedMutex(.distantPast)
+        /// The time is by the store's clock, which also decides when holds expire.
+        let lastSweep: OutlinedMutex<(time: Date, failures: Int)> = OutlinedMutex((.distantPast, 0))
 
+        /// After a failure the pause doubles, up to 32 intervals. Each try makes a read wait, and costs a standby a connection.
         func isDue(for caller: StoreCaller) -> Bool {
             guard sweepers.withLock({ $0 == 0 }) else { return false }
-            let elapsed: Double = caller.storeTime.timeIntervalSince(lastSweep.withLock { $0 })
-            return abs(elapsed) >= caller.configuration.sweepInterval / .seconds(1)
+            let (time, failures) = lastSweep.withLock { $0 }
+            let pause: Double = caller.configuration.sweepInterval / .seconds(1) * Double(1 << min(failures, 5))
+            return abs(caller.storeTime.timeIntervalSince(time)) >= pause
         }
     }
-
-    /// After this time, a read goes on, and a later one releases the rest.
-    private static let patience: Duration = .seconds(5)
 
     private let caller: StoreCaller
     private let schedule: Schedule = Schedule()
@@ -30,12 +29,14 @@ final class SweepOnRead: Sendable {
 
     init(caller: StoreCaller) {
         self.caller = caller
+        // After this time, a read goes on, and a later one releases the rest.
+        let patience: Duration = min(.seconds(2), (caller.configuration.timeout ?? .seconds(4)) / 2)
         batcher = Batcher(clock: caller.clock) { _ in
-            BatchLimits(stallTime: Self.patience)
+            BatchLimits(stallTime: patience)
         } work: { [schedule] _, members, _ in
             if schedule.isDue(for: caller) {
-                await caller.clock.withTimeout(Self.patience) { await Self.sweep(through: caller) }
-                schedule.lastSweep.withLock { $0 = caller.storeTime }
+                let hasSwept: Bool = await caller.clock.withTimeout(patience) { await Self.sweep(through: caller) }
+                schedule.lastSweep.withLock { $0 = (caller.storeTime, hasSwept ? 0 : $0.failures + 1) }
             }
             return members.map { _ in () }
         }
@@ -59,10 +60,15 @@ final class SweepOnRead: Sendable {
     }
 
     /// It stops silently at an error, because a standby or a user who may only read must still serve the read.
-    private static func sweep(through caller: StoreCaller) async {
+    ///
+    /// - Returns: whether the store has carried out at least one batch.
+    private static func sweep(through caller: StoreCaller) async -> Bool {
+        var hasSwept: Bool = false
         while !Task.isCancelled, let ended = try? await caller.store.expire(nil, limit: Sweeper.batchSize) {
+            hasSwept = true
             caller.telemetry.expired(ended.count)
-            if ended.count < Sweeper.batchSize { return }
+            if ended.count < Sweeper.batchSize { break }
         }
+        return hasSwept
     }
 }

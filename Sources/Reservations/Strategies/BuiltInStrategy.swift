@@ -16,8 +16,6 @@ protocol BuiltInStrategy: AnyObject, Sendable {
     var maximumBatchBuckets: Int? { get }
     /// How long a claim waits for a locked row, or `nil` for the store's limit.
     var lockTimeout: Duration? { get }
-    /// Whether this strategy's batches benefit from taking turns with other batches that want the same buckets.
-    var mayTakeTurns: Bool { get }
 
     /// Tries the batch once, and returns a result for each claim.
     func attempt(_ batch: ClaimBatch) async -> [StrategyResult]
@@ -30,7 +28,6 @@ extension BuiltInStrategy {
     var limiter: ConcurrencyLimiter? { nil }
     var maximumBatchBuckets: Int? { nil }
     var lockTimeout: Duration? { nil }
-    var mayTakeTurns: Bool { true }
 
     func attemptAlone(
         _ claim: Claim, in store: any ReservationStore, on clock: RuntimeClock, stallTime: Duration? = nil

@@ -7,6 +7,7 @@ struct StockTotals: Sendable {
     private(set) var capacity = 0
     private(set) var held = 0
     private(set) var sold = 0
+    private(set) var available: Int = 0
     /// The sum of the buckets' versions, which increases with every change.
     private(set) var version: Int64 = 0
 
@@ -19,13 +20,14 @@ struct StockTotals: Sendable {
         capacity += state.capacity
         held += state.held
         sold += state.sold
+        available += state.available
         version += state.version
     }
 
     var members: [(String, JSON?)] {
         [
             ("capacity", .int(capacity)), ("held", .int(held)), ("sold", .int(sold)),
-            ("available", .int(capacity - held - sold)), ("version", .int(version)),
+            ("available", .int(available)), ("version", .int(version)),
         ]
     }
 }

@@ -64,12 +64,15 @@ struct StockImportTests {
         #expect(causes.map { String($0.prefix(5)) } == [1, 2, 3, 3, 4, 5, 6, 7, 8].map { "row \($0)" }, "\(causes)")
     }
 
-    @Test("Importing an item with the demonstration's id sets the demonstration's unlisted seats to capacity 0")
+    @Test("Importing an item with the demonstration's id withdraws only the unlisted stock of the demonstration")
     func overDemo() async throws {
-        try await service.inventory.set(
-            ["A1", "A2", "Own"].map { StockLevel(.seat("concert", $0), capacity: 1) }, actor: "test")
-        #expect(try await shop.load("item,seat\nconcert,A1").contains("  seat A2: 1 -> 0"))
+        let demo = [Bucket.seat("concert", "A1"), .seat("concert", "A2"), .night("harbour-room", "2091-05-01")]
+        try await service.inventory.set(demo.map { StockLevel($0, capacity: 1) }, actor: Catalogue.demoActor)
+        try await service.inventory.set([StockLevel(.seat("concert", "A3"), capacity: 1)], actor: "program")
+        let report = try await shop.load("item,seat,night,capacity\nconcert,A1,,\nharbour-room,,2091-06-01,2")
+        #expect(report.contains("  seat A2: 1 -> 0"))
         #expect(try await service.availability(of: "concert").map(\.capacity) == [1, 0, 1])
+        #expect(try await service.availability(of: "harbour-room").map(\.capacity) == [0, 2])
     }
 
     @Test("An item or seat whose kind or spelling differs from the stored one is refused")

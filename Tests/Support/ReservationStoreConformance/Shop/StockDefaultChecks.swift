@@ -69,6 +69,11 @@ enum StockDefaultChecks {
         let states = try await service.availability(of: "room")
         try same(states.flatMap { [$0.available, $0.sold] }, [0, 1, 8, 1], "The nights")
         try same(try await staff.availability(of: "room").map(\.available), [8, 8], "The nights for the staff")
+        for (reader, free) in [(service, 8), (staff, 16)] {
+            let totals =
+                try await reader.inventory.totals(of: ["room"]) + reader.inventory.totals(prefix: "r", limit: 1)
+            try same(totals.map(\.available), [free, free], "The totals")
+        }
         try await shop.giveBack(Line(past), of: sale)
     }
 

@@ -1,5 +1,5 @@
 import Foundation
-import Reservations
+@_spi(ReservationService) import Reservations
 
 /// Compares an item of a file with the same item in the store.
 struct ItemUpdate {
@@ -13,13 +13,16 @@ struct ItemUpdate {
     private let oldSeats: [Seat]
     let terms: ItemTerms
     let layout: LayoutUpdate
+    /// The buckets that the demonstration has stocked, unless an import has taken the item over.
+    private let demoBuckets: Set<Bucket>
     /// The terms whose cells are empty, and which stay because the file lists only a part of the item.
     private let keptTerms: [StockColumn]
 
     init(
         _ item: ListedItem, header: StockHeader, state: ItemState?, buckets: [BucketState], seats: [Seat],
-        onSale: Set<String>
+        onSale: Set<String>, demoBuckets: Set<Bucket>
     ) {
+        self.demoBuckets = demoBuckets
         self.item = item
         stored = Dictionary(buckets.map { ($0.bucket, $0) }) { first, _ in first }
         isClosed = state?.isClosed ?? false
@@ -49,7 +52,9 @@ struct ItemUpdate {
     var conditionalTerms: ItemTerms? {
         let changesTerms: Bool = StockRow.termColumns.contains { terms[$0] != oldTerms[$0] }
         guard changesTerms || terms.kind != oldTerms.kind || !layout.locations.isEmpty else { return nil }
-        return terms.ifUnchanged(from: oldTerms, seats: layout.locations.isEmpty ? nil : oldSeats)
+        var conditional: ItemTerms = terms.ifUnchanged(from: oldTerms, seats: layout.locations.isEmpty ? nil : oldSeats)
+        conditional.allowsUnplacedSeats = true
+        return conditional
     }
 
     /// The capacity changes that the file would make, based on the values that were read from the store.
@@ -69,9 +74,7 @@ struct ItemUpdate {
 
     /// The levels that take off sale any demo stock that has the same item id and that the file does not list.
     var withdrawals: [StockLevel] {
-        guard oldTerms.kind == nil, let demo = Catalogue.demo.item(item.id) else { return [] }
-        let listed = Set(item.rows.map(\.bucket))
-        return demo.stock.compactMap { listed.contains($0.bucket) ? nil : stored[$0.bucket] }
+        demoBuckets.subtracting(item.rows.lazy.map(\.bucket)).sorted().compactMap { stored[$0] }
             .filter { $0.available > 0 }.map { StockLevel($0.bucket, capacity: $0.held + $0.sold) }
     }
 

@@ -89,16 +89,16 @@ package struct StockImport {
             let buckets = storedBuckets[id] ?? []
             let seats = storedSeats[id] ?? []
             // The first import withdraws the demo's seats.
-            let withdrawn =
-                stored.states[id]?.terms.kind == nil ? Catalogue.demo.item(id)?.stock.map(\.bucket.label) : nil
-            let onSale = Set(buckets.filter { $0.capacity > 0 }.map(\.bucket.label)).subtracting(withdrawn ?? [])
+            let demoBuckets: Set<Bucket> = try await stored.demoBuckets(of: id)
+            let onSale = Set(buckets.filter { $0.capacity > 0 && !demoBuckets.contains($0.bucket) }.map(\.bucket.label))
             let matcher = SeatMatcher(stored: seats, onSale: onSale, allowsSimilar: options.allowsSimilarIDs)
             let labelled = matcher.label(rows, refusal: &refusal)
             MergedCells(labelled, stored: seats).check(refusal: &refusal)
             let item = ListedItem(
                 id, listed: labelled, stored: buckets, allowsSimilarIDs: options.allowsSimilarIDs, refusal: &refusal)
             let update = ItemUpdate(
-                item, header: file.header, state: stored.states[id], buckets: buckets, seats: seats, onSale: onSale)
+                item, header: file.header, state: stored.states[id], buckets: buckets, seats: seats, onSale: onSale,
+                demoBuckets: demoBuckets)
             update.check(takenSeats: file.unavailable.causes, refusal: &refusal)
             updates.append(update)
         }

@@ -4,12 +4,12 @@ import Reservations
 
 /// Copies a whole database with SQLite's backup API, which includes commits that are only in the `-wal` file.
 enum Backup {
-    static func run(_ body: @escaping @Sendable () throws -> Void) async throws(StoreError) {
-        if case .failure(let error) = await Connections.onThread({ Result { try body() } }) { throw StoreError(error) }
+    static func run<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws(StoreError) -> Value {
+        try await Connections.onThread { Result { try body() } }.mapError { StoreError($0) }.get()
     }
 
     /// Writes the copy to a temporary file, and renames it to `path` when it is complete.
-    static func write(_ source: DatabasePool, to path: String) throws {
+    static func write(_ source: some DatabaseReader, to path: String) throws {
         let files = FileManager.default
         // SQLite would treat an existing `-wal` or `-journal` file as part of the copy.
         if let taken = [path, path + "-wal", path + "-journal"].first(where: files.fileExists) {
@@ -39,7 +39,9 @@ enum Backup {
     }
 
     /// Restores the backup in one transaction, so that a failure leaves the store unchanged.
-    static func restore(_ path: String, from backup: String) throws {
+    ///
+    /// - Returns: the path of a copy of the replaced database, or `nil` if it had no tables.
+    static func restore(_ path: String, from backup: String) throws -> String? {
         let source = try checked(backup)
         do {
             let target = try DatabaseQueue(path: path)
@@ -47,8 +49,12 @@ enum Backup {
             try target.writeWithoutTransaction {
                 try $0.execute(sql: "PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE; COMMIT")
             }
+            let hasTables: Bool = try target.read { try Int.fetchOne($0, sql: "PRAGMA schema_version") != 0 }
+            let kept: String? = hasTables ? unusedName(beside: path) : nil
+            if let kept { try write(target, to: kept) }
             try source.backup(to: target)
             try target.close()
+            return kept
         } catch let error as DatabaseError where error.resultCode == .SQLITE_BUSY {
             throw StoreError(.busy, "\(path) is in use: stop every process that has it open, then restore again.")
         } catch let error as DatabaseError where [.SQLITE_CORRUPT, .SQLITE_NOTADB].contains(error.resultCode) {
@@ -57,6 +63,12 @@ enum Backup {
                 "\(path) is too damaged to be written to: move it away with its -wal and -shm files, and restore again."
             )
         }
+    }
+
+    private static func unusedName(beside path: String) -> String {
+        var number: Int = 1
+        while FileManager.default.fileExists(atPath: "\(path).replaced-\(number)") { number += 1 }
+        return "\(path).replaced-\(number)"
     }
 
     private static func checked(_ backup: String) throws -> DatabaseQueue {

@@ -157,20 +157,22 @@ public final class SQLiteReservationStore: ReservationStore, DatedStore, Service
     /// The method checks the backup's integrity, and then copies it in one transaction. You can call it right after a
     /// crash, but not while any process has the store open.
     ///
-    /// Everything that was sold since the backup is forgotten, and is for sale again. See
-    /// `docs/operating/stores.md#backups`.
+    /// Everything that was sold since the backup is for sale again. The replaced database is the only record of those
+    /// sales, so the method keeps a copy beside it. See `docs/operating/stores.md#backups`.
     ///
     /// - Parameters:
     ///   - path: The path of the database to replace. If the file does not exist, the method creates it.
     ///   - backup: The path of a file that ``backup(to:)`` has written.
+    /// - Returns: The path of the copy, such as `shop.sqlite.replaced-1`, or `nil` if there was no database to replace.
     /// - Throws: `StoreError.Code.busy` if a store is open on `path`. `StoreError.Code.misconfigured` if a path is
     ///   invalid, if the backup is missing, damaged or not a reservation store, or if the file at `path` is too damaged
     ///   to be overwritten. In these cases, nothing is changed. `StoreError.Code.unavailable` if the disk is full or
     ///   fails.
-    public static func restore(_ path: String, from backup: String) async throws(StoreError) {
+    @discardableResult
+    public static func restore(_ path: String, from backup: String) async throws(StoreError) -> String? {
         try check(path)
         try check(backup)
-        try await Backup.run { try Backup.restore(path, from: backup) }
+        return try await Backup.run { try Backup.restore(path, from: backup) }
     }
 
     // MARK: ReservationStore

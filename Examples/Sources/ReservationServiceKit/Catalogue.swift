@@ -55,7 +55,19 @@ package struct Catalogue: Sendable {
         }
     }
 
+    /// Who has put the first stock into the store.
+    enum Origin: Sendable {
+        case nobody, demo, other
+
+        init(firstEntry: LedgerEntry?) {
+            self = firstEntry.map { $0.actor == Catalogue.demoActor ? .demo : .other } ?? .nobody
+        }
+    }
+
     package private(set) var items: [Item]
+    /// `false` for a real store, which has an import or was first stocked by another program.
+    package private(set) var isDemo: Bool = true
+    private(set) var origin: Origin = .nobody
     private let indices: [String: Int]
 
     package init(items: [Item]) {
@@ -67,12 +79,15 @@ package struct Catalogue: Sendable {
         }
     }
 
-    /// The items that were imported into a store, or the demo's items if there are none.
+    /// The items that were imported into a store, or the demo's items if the store is not real.
     ///
     /// - Parameter strategies: Strategies by item id, which override the items' own.
-    init(stored: [ItemState], strategies: [String: StrategyName]) {
+    init(stored: [ItemState], origin: Origin, strategies: [String: StrategyName]) {
         let imported = stored.compactMap { Item(imported: $0.terms) }
-        self.init(items: imported.isEmpty ? Self.demo.items : imported)
+        let isDemo: Bool = imported.isEmpty && origin != .other
+        self.init(items: isDemo ? Self.demo.items : imported)
+        self.isDemo = isDemo
+        self.origin = origin
         for state in stored {
             guard let index = indices[state.terms.item] else { continue }
             items[index].isClosed = state.isClosed
@@ -84,10 +99,16 @@ package struct Catalogue: Sendable {
         }
     }
 
-    package var isDemo: Bool { items.allSatisfy(\.isDemo) }
     var openItems: [Item] { items.filter { !$0.isClosed } }
 
     package func item(_ id: String) -> Item? { indices[id].map { items[$0] } }
+
+    /// Whether a caller may take new units of an item. The shop itself may also sell unlisted items, such as house
+    /// seats, but not the demo's stock, whose sale an import ends.
+    func offers(_ id: String, toVisitor: Bool) -> Bool {
+        guard item(id) == nil else { return true }
+        return !toVisitor && (origin != .demo || Self.demo.item(id) == nil)
+    }
 
     /// The title that buyers see, or `nil` for an unknown item.
     package func title(of id: String, in language: ReservationError.Language) -> String? {

@@ -34,8 +34,9 @@ package struct ServiceSettings: Sendable {
     package var backendToken: String? {
         didSet { if backendToken?.isEmpty == true { backendToken = nil } }
     }
-    /// Whether buyers may confirm and return. Otherwise only the backend and the operator may.
-    package var buyersConfirm = true
+    /// Whether buyers may confirm and return. Otherwise only the backend and the operator may. With `nil`, buyers may
+    /// do so only in the demonstration's store.
+    package var buyersConfirm: Bool?
     /// Where the page sends a buyer to pay, with the ids of the cart in the query.
     package var checkoutURL: String?
     package var lateConfirmation = ReservationService.Configuration.LateConfirmation.reject
@@ -48,7 +49,7 @@ package struct ServiceSettings: Sendable {
     package var limits = Limits()
     /// Strategies by item id, which override the catalogue's.
     package var itemStrategies: [String: StrategyName] = [:]
-    /// Whether a store without an import gets the demo's stock at startup.
+    /// Whether a store that is not real gets the demo's stock at startup.
     package var stocksCatalogue = true
     /// Whether the service migrates the schema at startup, or only checks it.
     package var migrates: Bool = true

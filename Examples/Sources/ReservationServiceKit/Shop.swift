@@ -61,7 +61,7 @@ package final class Shop: Sendable {
     package var service: ReservationService { offer.service }
     package var catalogue: Catalogue { offer.catalogue }
 
-    /// Reads the catalogue, and adds the demo's stock if the store has no import.
+    /// Reads the catalogue, and adds the demo's stock if the store is not real.
     func prepare() async throws {
         try await catalogueWatch.refresh()
         if let unknown = settings.itemStrategies.keys.sorted().first(where: { catalogue.item($0) == nil }) {
@@ -69,6 +69,20 @@ package final class Shop: Sendable {
         }
         if settings.stocksCatalogue { try await catalogue.stock(service) }
         await observer.clock.read(from: store)
+        if !(settings.buyersConfirm ?? catalogue.isDemo), settings.backendToken ?? settings.adminToken == nil {
+            logger.warning(
+                """
+                Nobody can confirm a hold through this service. Set RESERVATION_BACKEND_TOKEN or RESERVATION_ADMIN_TOKEN, \
+                or pass --buyers-confirm if your items are free.
+                """)
+        }
+    }
+
+    /// Whether buyers may confirm and return. The demo's store is read again, because an import may just have made it real.
+    func letsBuyersConfirm() async throws -> Bool {
+        if let choice = settings.buyersConfirm { return choice }
+        if catalogue.isDemo { try await catalogueWatch.refresh() }
+        return catalogue.isDemo
     }
 
     static func makeQueue(_ settings: ServiceSettings, _ logger: Logger) throws -> RedisStreamQueue {
@@ -123,8 +137,15 @@ package final class Shop: Sendable {
     }
 
     /// The lines of a request for new units, checked against what is on offer.
-    func cart(_ lines: [ReservationRequest.Line]) async throws -> [Line] {
-        try lines.cart(of: await catalogueWatch.catalogue(for: lines.map(\.item)))
+    func cart(_ lines: [ReservationRequest.Line], ofVisitor isVisitor: Bool = false) async throws -> [Line] {
+        let catalogue: Catalogue = await catalogueWatch.catalogue(for: lines.map(\.item))
+        let cart: [Line] = try lines.cart(of: catalogue)
+        if let bucket = cart.map(\.bucket).first(where: { !catalogue.offers($0.item, toVisitor: isVisitor) }) {
+            // An invalid cart is reported as such, whatever it names.
+            _ = try Cart(merging: cart, limits: settings.reservations.limits)
+            throw ReservationError(.unknownBucket(bucket), "\(bucket.item) is not on offer.")
+        }
+        return cart
     }
 
     /// Whether such a cart may have to wait in a line.

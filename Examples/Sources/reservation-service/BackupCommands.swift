@@ -30,7 +30,8 @@ struct BackupCommand: AsyncParsableCommand {
 struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Replaces the contents of a SQLite store with a backup. Stop the service first.",
+        abstract:
+            "Replaces a SQLite store with a backup, and keeps a copy of the replaced store. Stop the service first.",
         discussion: exitStatuses)
 
     @OptionGroup var store: StoreOption
@@ -39,7 +40,8 @@ struct RestoreCommand: AsyncParsableCommand {
     var from: String
 
     func run() async throws {
-        try await StoreChoice.restore(store.value, from: from)
+        let kept: String? = try await StoreChoice.restore(store.value, from: from)
         Console.print("Restored from \(from). Units that were sold after that backup are for sale again.")
+        if let kept { Console.print("The replaced store, which has those sales, is kept in \(kept).") }
     }
 }

@@ -10,10 +10,10 @@ struct Demonstration: Sendable {
     let isOver: Bool
 
     func show(_ running: Server.Running) async throws {
-        guard running.shop.catalogue.isDemo, running.shop.settings.buyersConfirm else {
+        guard running.shop.catalogue.isDemo, running.shop.settings.buyersConfirm != false else {
             throw Failure(
                 .usage,
-                "the demonstration cannot run with imported stock or with --backend-confirms: use `serve` instead")
+                "the demonstration cannot run with real stock or with --backend-confirms: use `serve` instead")
         }
         Console.print("The page: \(running.url)")
         Console.print("\nA flash sale: all buyers want one item, under the distributed lock")

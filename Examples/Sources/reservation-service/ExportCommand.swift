@@ -52,7 +52,7 @@ struct ExportCommand: AsyncParsableCommand {
 
     @Flag(
         help: """
-            Export the items' capacities and terms instead of the reservations, as a file that you can edit and \
+            Export the items' capacities, sales and terms instead of the reservations, as a file that you can edit and \
             import.
             """)
     var stock = false

@@ -81,9 +81,13 @@ struct ImportCommand: AsyncParsableCommand {
             "The time zone, such as Europe/Berlin, for times in opens and closes that have no offset.",
             valueName: "zone"),
         transform: Self.zone)
-    var timeZone: (any TimeZoneRules)?
+    var timeZone: ImportZone?
 
-    @Option(help: "The file's encoding, by its iconv name. UTF-8, UTF-16, CP949 and CP1252 are detected automatically.")
+    @Option(
+        help: """
+            The file's encoding, by its iconv name, such as CP1252 or CP949. You need it unless the file is UTF-8, or UTF-16 \
+            with a byte order mark.
+            """)
     var encoding: String?
 
     @Option(
@@ -132,13 +136,12 @@ struct ImportCommand: AsyncParsableCommand {
         }
     }
 
-    @Sendable private static func zone(_ argument: String) throws -> any TimeZoneRules {
-        let builtIn = TimeZone(argument: argument)
-        if let zone = SystemTimeZone(builtIn?.identifier ?? argument) { return zone }
-        guard let zone = builtIn else {
-            throw ValidationError("Write a zone such as Europe/Berlin or UTC, or an offset such as +09:00.")
+    @Sendable private static func zone(_ argument: String) throws -> ImportZone {
+        do {
+            return try ImportZone(argument)
+        } catch {
+            throw ValidationError(error.lines[0])
         }
-        return zone
     }
 
     func validate() throws {
@@ -149,7 +152,6 @@ struct ImportCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        (timeZone as? SystemTimeZone)?.activate()
         do {
             let stock = try StockFile(
                 bytes(), encoding: encoding, dateOrder: dateOrder, timeZone: timeZone, columns: titles,

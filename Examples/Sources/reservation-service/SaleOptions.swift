@@ -37,9 +37,12 @@ struct SaleOptions: ParsableArguments {
     @Flag(
         help: """
             Allow only your backend (RESERVATION_BACKEND_TOKEN) and the operator to confirm and return reservations. \
-            Buyers who try get 403.
+            Buyers who try get 403. This is the default, except for the demonstration's stock.
             """)
     var backendConfirms = false
+
+    @Flag(help: "Let buyers confirm and return their own reservations without paying. Use this for free events.")
+    var buyersConfirm: Bool = false
 
     @Option(
         help: ArgumentHelp(
@@ -62,6 +65,9 @@ struct SaleOptions: ParsableArguments {
         }
         // One lock can cover at most 128 names.
         guard (1...128).contains(cartLines) else { throw ValidationError("--cart-lines must be from 1 to 128") }
+        if backendConfirms, buyersConfirm {
+            throw ValidationError("--backend-confirms and --buyers-confirm contradict each other: remove one")
+        }
         guard let checkoutUrl else { return }
         guard backendConfirms else { throw ValidationError("--checkout-url needs --backend-confirms") }
         let parts = URLComponents(string: checkoutUrl)
@@ -81,7 +87,7 @@ struct SaleOptions: ParsableArguments {
         settings.limits.longestHold = maximumHold
         settings.limits.cartLines = cartLines
         settings.lateConfirmation = lateConfirmation == .rehold ? .rehold : .reject
-        settings.buyersConfirm = !backendConfirms
+        if backendConfirms || buyersConfirm { settings.buyersConfirm = buyersConfirm }
         settings.checkoutURL = checkoutUrl
         settings.backendToken = Console.environment("RESERVATION_BACKEND_TOKEN")
         if let token = settings.backendToken, token == settings.adminToken {

@@ -19,6 +19,7 @@ def seats(item, name, labels, capacity=1, strategy=""):
 
 
 class OwnStock(BrowserCase):
+    arguments = ("--buyers-confirm",)
     stock = (
         HEADER + seats("coach", "Coach to Busan", COACH) + seats("play", "Hamlet", THEATRE, strategy="queued")
         + f"{MUG},Mug <b>XL</b>,,,30,3,\n"
@@ -105,7 +106,7 @@ class OwnStock(BrowserCase):
 
 
 class ConfirmedByTheShop(BrowserCase):
-    arguments = ("--backend-confirms", "--cart-lines", "2")
+    arguments = ("--cart-lines", "2")
     stock = HEADER + seats("coach", "Coach to Busan", COACH)
 
     def test_buyer_neither_confirms_nor_returns(self):

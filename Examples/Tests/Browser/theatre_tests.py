@@ -85,6 +85,7 @@ class Theatre(BrowserCase):
 
 
 class SecondSearch(BrowserCase):
+    arguments = ("--buyers-confirm",)
     stock = "item,limit,section,row,seat,seat_id\n" + "".join(
         f"show,9,Stalls,{row},{seat},{1000 + 10 * number + seat}\n" for number, row in enumerate("AB") for seat in range(1, 8))
 

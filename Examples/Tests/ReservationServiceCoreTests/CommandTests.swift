@@ -70,7 +70,7 @@ struct CommandTests {
                 #expect(try await run(restore).status == .exited(75))
             }
             #expect(try await run(["audit", "--store", store]).output.hasPrefix("1 buckets"))
-            #expect(try await run(restore).status == .exited(0))
+            #expect(try await run(restore).output.contains("is kept in \(folder)/r.sqlite.replaced-1."))
             #expect(try await run(["audit", "--store", store]).output.hasPrefix("0 buckets"))
             let other = try await run(["backup", "--store", "postgres://127.0.0.1:1/none", "--to", "\(folder)/other"])
             #expect(other.status == .exited(64) && other.errors.contains("pg_dump"))
@@ -273,6 +273,7 @@ struct CommandTests {
             (["serve", "--port", "0", "--maximum-hold", "1m", "--hold", "2m"], 64, "--hold must be from"),
             (["serve", "--port", "0", "--cart-lines", "129"], 64, "--cart-lines must be from"),
             (["serve", "--port", "0", "--backend-confirms"], 64, "RESERVATION_BACKEND_TOKEN"),
+            (["serve", "--port", "0", "--backend-confirms", "--buyers-confirm"], 64, "contradict"),
             (["audit", "--schema", "shop"], 64, "--schema is only for PostgreSQL"),
             (["serve", "--port", "0", "--rate", "1e-300"], 64, "--rate"),
         ])

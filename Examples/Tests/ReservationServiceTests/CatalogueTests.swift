@@ -98,7 +98,10 @@ struct CatalogueTests {
             #expect(try await service.admin(.GET, "/v1/admin/overview").text.contains(#""closed":true"#))
             #expect(try await service.hold(line, as: buyer).code == "item-closed")
             #expect(try await service.hold(line, as: buyer, key: "first").id == held.id)
-            #expect(try await service.send(.POST, held.path() + "/confirm", as: buyer).state == "confirmed")
+            #expect(
+                try await service.admin(
+                    .POST, held.path(under: "/v1/admin") + "/confirm", body: #"{"reason":"cash","reference":"1"}"#
+                ).state == "confirmed")
             #expect(try await service.admin(.POST, "/v1/admin/items/\(encoded)/reopen", body: reason).status == 200)
             #expect(try await service.hold(line, as: buyer).status == 201)
         }

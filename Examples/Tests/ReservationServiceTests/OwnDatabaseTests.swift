@@ -65,7 +65,7 @@ struct OwnDatabaseTests {
                 #expect(offer.termsVersion != before && offer.catalogue.item("cap") != nil)
             }
             // An offer that has dropped the item gets it back only by reading the terms.
-            try offer.adopt([], version: offer.termsVersion, readAt: .now)
+            try offer.adopt([], origin: offer.catalogue.origin, version: offer.termsVersion, readAt: .now)
             _ = try await offer.service.reserve([Line(.counted("cap"))], for: "ann", key: "k")
             try await watch.refresh()
             #expect(offer.catalogue.item("cap") == nil)

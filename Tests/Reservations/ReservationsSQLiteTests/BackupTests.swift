@@ -63,7 +63,7 @@ struct BackupTests {
     }
 
     @Test(
-        "A backup of an open store can be restored over a closed, crashed or missing file",
+        "A backup of an open store can be restored over a closed, crashed or missing file, and the replaced store is kept",
         arguments: ["closed", "crashed", "missing"])
     func restored(state: String) async throws {
         try await withTemporaryDirectory { folder in
@@ -75,7 +75,10 @@ struct BackupTests {
             }
             if state == "crashed" { try await crash(at: path) }
             let target = state == "missing" ? "\(folder)/new.db" : path
-            try await SQLiteReservationStore.restore(target, from: backup)
+            let kept = try await SQLiteReservationStore.restore(target, from: backup)
+            #expect(kept == (state == "missing" ? nil : path + ".replaced-1"))
+            #expect(try await SQLiteReservationStore.restore(target, from: backup) != kept)
+            if state == "closed" { try await expectSold(18, at: #require(kept)) }
             #expect(try entries(of: folder).filter { $0.hasPrefix("backup") } == ["backup.db"])
             try await expectSold(3, at: target)
         }

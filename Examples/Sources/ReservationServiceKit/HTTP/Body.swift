@@ -75,10 +75,6 @@ extension [ReservationRequest.Line] {
                 case (_?, _?):
                     throw Problem.invalid("/lines/\(index)", "A line can have a seat or a night, but not both.")
                 }
-            // The demo's stock cannot be deleted, but an import ends its sale.
-            if let catalogue, catalogue.item(line.item) == nil, Catalogue.demo.item(line.item) != nil {
-                throw ReservationError(.unknownBucket(bucket), "\(line.item) is not on offer.")
-            }
             if let kind = catalogue?.item(line.item)?.kind, kind != bucket.kind {
                 let advice =
                     switch kind {

@@ -6,11 +6,14 @@ extension Problem {
     ///   - catalogue: Supplies the item titles that buyers see.
     ///   - reservation: The error's reservation as the caller may see it.
     package init(_ error: ReservationError, _ catalogue: Catalogue, reservation: JSON? = nil) {
+        let isChanged: Bool = error.heldSuccessor != nil
         self.init(
-            code: error.code.name, status: HTTPResponse.Status(code: error.httpStatus),
+            code: error.code.name, status: isChanged ? .conflict : HTTPResponse.Status(code: error.httpStatus),
             isRetryable: error.isRetryable,
             retryAfter: error.retryAfter, members: Self.members(of: error) + [("reservation", reservation)]
         ) { language in error.sentence(in: language) { catalogue.title(of: $0, in: language) } }
+        // A client that retries by itself would sleep until the new hold has expired, and the sale would be lost.
+        sendsRetryAfter = !isChanged
     }
 
     private static func members(of error: ReservationError) -> [(String, JSON?)] {

@@ -25,6 +25,8 @@ package struct Problem: Error, Sendable {
     package let status: HTTPResponse.Status
     package let isRetryable: Bool
     package var retryAfter: Duration?
+    /// Whether ``retryAfter`` is also sent as a header, and not only in the body.
+    var sendsRetryAfter: Bool = true
     /// The value of the `Allow` header in a 405 response.
     package var allowed: String?
     /// Additional JSON members for this kind of problem.
@@ -56,7 +58,7 @@ package struct Problem: Error, Sendable {
 
     package func response(in language: ReservationError.Language) -> Response {
         var headers: HTTPFields = [.contentLanguage: language.rawValue]
-        if let retryAfter { headers[.retryAfter] = String(retryAfter.wholeSecondsUp) }
+        if let retryAfter, sendsRetryAfter { headers[.retryAfter] = String(retryAfter.wholeSecondsUp) }
         if status == .unauthorized { headers[.wwwAuthenticate] = "Bearer" }
         if let allowed { headers[.allow] = allowed }
         return .json(json(in: language), status: status, type: "application/problem+json", headers: headers)

@@ -126,7 +126,7 @@ struct AdminRoutes {
         guard let item = shop.catalogue.item(body.item), item.isDemo, !item.isClosed, item.kind == .counted else {
             throw Problem.invalid("/item", "A load test needs an open, counted item of the demonstration.")
         }
-        guard shop.settings.buyersConfirm else {
+        guard shop.settings.buyersConfirm != false else {
             throw Problem.invalid(
                 "/item", "A load test needs buyers who can confirm. Start the service without --backend-confirms.")
         }

@@ -23,7 +23,7 @@ struct ReservationRoutes {
             }
         }
         router.post("/v1/reservations/{id}/confirm") { request, context in
-            try requireRightToConfirm(context)
+            try await requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
                 // Without a key, a second payment would look like a success.
@@ -34,7 +34,7 @@ struct ReservationRoutes {
         }
         router.post("/v1/reservations/{id}/payment") { request, context in try await applyPayment(request, context) }
         router.post("/v1/reservations/{id}/return") { request, context in
-            try requireRightToConfirm(context)
+            try await requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
             return try await one(request, context) { id, holder, key in
                 let key: String? = try await key?.text(for: .return(id, holder: holder), in: shop)
@@ -74,8 +74,8 @@ struct ReservationRoutes {
         let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
         let name: RequestName = RequestName(caller: caller.holder, key: key)
         do {
-            _ = try await shop.cart(body.lines)
-            if let best = body.best { try await checkHall(best.item) }
+            _ = try await shop.cart(body.lines, ofVisitor: !caller.isBackend)
+            if let best = body.best { try await checkHall(best.item, ofVisitor: !caller.isBackend) }
         } catch {
             // An import may have changed the catalogue since this request was accepted.
             guard try await wasAccepted(name) else { throw error }
@@ -120,13 +120,13 @@ struct ReservationRoutes {
         try await one(request, context) { id, holder, _ in
             let key = try request.requiredKey.text
             let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
-            let lines = try await shop.cart(body.lines)
+            let lines = try await shop.cart(body.lines, ofVisitor: !context.requireCaller().isBackend)
             return try await shop.service.orders.change(id, to: lines, for: holder, key: key)
         }
     }
 
     private func returnPart(_ request: Request, _ context: ShopContext) async throws -> Response {
-        try requireRightToConfirm(context)
+        try await requireRightToConfirm(context)
         return try await one(request, context) { id, holder, _ in
             let key = try request.requiredKey.text
             let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
@@ -157,18 +157,19 @@ struct ReservationRoutes {
         }
     }
 
-    private func checkHall(_ id: String) async throws {
-        let kind = await shop.catalogueWatch.catalogue(for: [id]).item(id)?.kind
-        if kind == nil, Catalogue.demo.item(id) != nil {
+    private func checkHall(_ id: String, ofVisitor isVisitor: Bool) async throws {
+        let catalogue: Catalogue = await shop.catalogueWatch.catalogue(for: [id])
+        guard catalogue.offers(id, toVisitor: isVisitor) else {
             throw ReservationError(.unknownBucket(.counted(id)), "\(id) is not on offer.")
         }
-        guard kind ?? .seat == .seat else {
+        guard catalogue.item(id)?.kind ?? .seat == .seat else {
             throw Problem.invalid("/best/item", "\"\(id)\" has no seats. Send \"lines\" instead of \"best\".")
         }
     }
 
-    private func requireRightToConfirm(_ context: ShopContext) throws {
-        guard try shop.settings.buyersConfirm || context.requireCaller().isBackend else { throw Problem.leftToBackend }
+    private func requireRightToConfirm(_ context: ShopContext) async throws {
+        guard try !context.requireCaller().isBackend else { return }
+        guard try await shop.letsBuyersConfirm() else { throw Problem.leftToBackend }
     }
 
     private func one(

@@ -22,7 +22,7 @@ package struct Rush: Sendable {
             guard try await client.item(plan.item).demo else {
                 throw RushFailure(
                     "\(plan.item) is real stock, and units that virtual buyers confirm would stay sold: run "
-                        + "the load test on a service whose store has no imported stock")
+                        + "the load test on a service whose store has only the demonstration's stock")
             }
             if plan.units > 0 { try await stock(client) }
             let count = try await RushCount(plan: plan, client: client, book: book)

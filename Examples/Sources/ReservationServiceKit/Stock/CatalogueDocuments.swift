@@ -46,7 +46,7 @@ final class CatalogueDocuments: Sendable {
                 item.members(in: language) + [("queued", .bool(item.strategy ?? settings.strategy == .queued))])
         }
         return .members([
-            ("demo", .bool(catalogue.isDemo)), ("buyersConfirm", .bool(settings.buyersConfirm)),
+            ("demo", .bool(catalogue.isDemo)), ("buyersConfirm", .bool(settings.buyersConfirm ?? catalogue.isDemo)),
             ("checkoutUrl", settings.checkoutURL.map(JSON.string)),
             ("cartLines", .int(settings.limits.cartLines)), ("items", .array(items)),
         ])

@@ -21,12 +21,21 @@ struct CatalogueWatch: Service {
                 let start = ContinuousClock.now
                 // Read the version before the terms, so that a change in between is not missed.
                 let version = try await Self.termsVersion(of: offer.store)
-                if version == nil || version != offer.termsVersion || start - offer.readAt > Self.maximumAge {
+                let origin: Catalogue.Origin = try await Self.origin(of: offer)
+                let hasChanged: Bool =
+                    version == nil || version != offer.termsVersion || origin != offer.catalogue.origin
+                if hasChanged || start - offer.readAt > Self.maximumAge {
                     let stored = try await offer.store.itemStates(after: nil, limit: Int(Int32.max))
-                    try offer.adopt(stored, version: version, readAt: start)
+                    try offer.adopt(stored, origin: origin, version: version, readAt: start)
                 }
                 return offer.catalogue.items.count
             })
+    }
+
+    /// The ledger's first entry never changes, so it is read only until there is one.
+    private static func origin(of offer: Offer) async throws(StoreError) -> Catalogue.Origin {
+        guard offer.catalogue.origin == .nobody else { return offer.catalogue.origin }
+        return Catalogue.Origin(firstEntry: try await offer.store.ledger(ofItem: nil, after: 0, limit: 1).first)
     }
 
     /// Returns `nil` for a store in memory, which has no version.

@@ -26,7 +26,7 @@ final class Offer: Sendable {
         // Create the strategies only once, because they keep track of whose turn it is.
         let strategies = Dictionary(
             uniqueKeysWithValues: StrategyName.allCases.map { ($0, Self.strategy($0, settings, locks, line)) })
-        let catalogue = Catalogue(stored: [], strategies: settings.itemStrategies)
+        let catalogue = Catalogue(stored: [], origin: .nobody, strategies: settings.itemStrategies)
         var configuration = settings.reservations
         configuration.observer = observer
         if let strategy = strategies[settings.strategy] { configuration.strategy = strategy }
@@ -48,15 +48,17 @@ final class Offer: Sendable {
     func strategy(of item: Catalogue.Item?) -> StrategyName { item?.strategy ?? settings.strategy }
 
     /// Requests in progress continue with the old service. An older list of items never replaces a newer one.
-    func adopt(_ stored: [ItemState], version: String?, readAt: ContinuousClock.Instant) throws {
+    func adopt(_ stored: [ItemState], origin: Catalogue.Origin, version: String?, readAt: ContinuousClock.Instant)
+        throws
+    {
         let known: [ItemState] = state.withLock { state in
             state.readAt = max(state.readAt, readAt)
             return state.stored
         }
-        guard stored != known else {
+        guard stored != known || origin != self.catalogue.origin else {
             return state.withLock { if $0.readAt <= readAt, $0.stored == known { $0.termsVersion = version } }
         }
-        let catalogue = Catalogue(stored: stored, strategies: settings.itemStrategies)
+        let catalogue = Catalogue(stored: stored, origin: origin, strategies: settings.itemStrategies)
         let next = State(
             stored: stored, termsVersion: version, readAt: readAt, catalogue: catalogue,
             documents: CatalogueDocuments(catalogue, settings: settings),

@@ -123,7 +123,8 @@ package enum StoreChoice {
         await store.close()
     }
 
-    package static func restore(_ argument: String, from path: String) async throws {
+    /// Returns the path of the replaced store's copy, if there was a store.
+    package static func restore(_ argument: String, from path: String) async throws -> String? {
         try await SQLiteReservationStore.restore(file(of: argument), from: path)
     }
 

@@ -24,7 +24,10 @@ struct App {
     }
 
     static func serve(_ environment: Environment, logger: Logger) async throws {
-        let store = try PostgreSQLReservationStore(url: environment.require("DATABASE_URL"))
+        var configuration = PostgreSQLReservationStore.Configuration()
+        configuration.logger = logger
+        let store = try PostgreSQLReservationStore(
+            url: environment.require("DATABASE_URL"), configuration: configuration)
         try await store.migrate()
         let shop = try Shop(
             locks: makeLocks(logger: logger),

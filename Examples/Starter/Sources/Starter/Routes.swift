@@ -1,4 +1,5 @@
 import Hummingbird
+import Logging
 import RedisLocks
 import Reservations
 
@@ -11,6 +12,10 @@ struct HoldRequest: Decodable {
 struct Payment: Decodable {
     let buyer: String
     let payment: String
+}
+
+struct Outcome: ResponseEncodable {
+    let verdict: String
 }
 
 func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
@@ -26,21 +31,21 @@ func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
     }
 
     // In your server, let only your backend call this route. A provider's webhook needs 200 for every verdict.
-    router.post("holds/:id/confirm") { request, context in
+    router.post("holds/:id/confirm") { request, context -> Outcome in
         guard let id = ReservationID(try context.parameters.require("id")) else {
             throw HTTPError(.notFound, message: "This is not the id of a reservation.")
         }
         let body = try await request.decode(as: Payment.self, context: context)
+        let metadata: Logger.Metadata = ["payment": "\(body.payment)", "hold": "\(id)"]
         switch try await shop.reservations.applyPayment(body.payment, to: id, for: body.buyer) {
-        case .sold(let sale): return try context.responseEncoder.encode(sale, from: request, context: context)
-        case .returned: return Response(status: .ok)
-        case .refused(let reason):
-            context.logger.notice("Refund a payment", metadata: ["payment": "\(body.payment)", "hold": "\(id)"])
-            throw HTTPError(reason == .expired ? .gone : .conflict, message: "This hold has ended.")
+        case .sold: return Outcome(verdict: "sold")
+        case .returned: return Outcome(verdict: "returned")
+        case .refused:
+            context.logger.notice("Refund a payment", metadata: metadata)
+            return Outcome(verdict: "refused")
         case .alreadySold:
-            context.logger.notice(
-                "Let staff check a payment", metadata: ["payment": "\(body.payment)", "hold": "\(id)"])
-            throw HTTPError(.conflict, message: "This hold has already been confirmed.")
+            context.logger.notice("Let staff check a payment", metadata: metadata)
+            return Outcome(verdict: "already-sold")
         }
     }
 

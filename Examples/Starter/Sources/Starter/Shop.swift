@@ -38,7 +38,11 @@ struct Shop: Sendable {
     /// Every process runs this service, but only one of them handles events at a time.
     func followSales(_ handle: @escaping @Sendable (Reservation) async throws -> Void) throws -> some Service {
         try reservations.feed.consumer("sales", locks: locks, from: .beginning) { event in
-            if event.kind == .confirmed { try await handle(event.reservation) }
+            guard event.kind == .confirmed else { return }
+            // The event may be old, and the buyer may have returned or exchanged the tickets since.
+            let sale: Reservation? = try await reservations.currentSale(
+                of: event.reservation.id, for: event.reservation.holder)
+            if let sale { try await handle(sale) }
         }
     }
 }

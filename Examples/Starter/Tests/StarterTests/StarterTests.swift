@@ -22,8 +22,10 @@ struct StarterTests {
 
             let confirm = "/holds/\(try #require(hold.id))/confirm"
             #expect(try await post(shop, confirm, #"{"buyer": "bob", "payment": "p1"}"#).status == .notFound)
-            #expect(try await post(shop, confirm, #"{"buyer": "ann", "payment": "p1"}"#).status == .ok)
-            #expect(try await post(shop, confirm, #"{"buyer": "ann", "payment": "p2"}"#).status == .conflict)
+            for (payment, verdict) in [("p1", "sold"), ("p2", "already-sold")] {
+                let reply = try await post(shop, confirm, #"{"buyer": "ann", "payment": "\#(payment)"}"#)
+                #expect(reply.status == .ok && reply.body == #"{"verdict":"\#(verdict)"}"#)
+            }
             #expect(try await post(shop, "/report").body == "Tickets sold: 10")
             #expect(try await post(shop, "/stock", method: .get).body.contains(#""sold":10"#))
         }
@@ -75,9 +77,10 @@ struct StarterTests {
         }
     }
 
-    @Test("Each sale gets a receipt")
+    @Test("Each sale gets a receipt, unless it has been returned")
     func receipts() async throws {
         try await withShop { shop, _ in
+            _ = try await shop.reservations.giveBack(sell(shop, to: "eve"), for: "eve")
             let (receipts, sent) = AsyncStream<ReservationID>.makeStream()
             async let _ = shop.followSales { sent.yield($0.id) }.run()
             for buyer in ["ann", "bob"] {

@@ -67,21 +67,20 @@ struct ShopWalkTests {
         }
     }
 
-    @Test("A time zone has the system's rules if the system has it, and otherwise Foundation's")
+    @Test("A time zone has the system's rules, and is refused if the system lacks it")
     func systemZone() async throws {
-        // The file says that the zone is always three hours ahead of UTC.
         let output = try await shell(
             #"""
-            mkdir America; { printf TZif; head -c 35 /dev/zero; printf '\1\0\0\0\4\0\0\52\60\0\0ABC\0'; } >America/Vancouver
+            mkdir America; cp /usr/share/zoneinfo/Etc/GMT-3 America/Vancouver
             printf 'capacity,opens\n1,2031-01-04 10:00\n,' >cap.csv
-            for zone in america/vancouver Asia/Seoul; do
-                TZDIR=$PWD reservation-service import cap.csv --item cap --skip-untracked --time-zone $zone --dry-run | grep opens
+            for zone in America/Vancouver Asia/Seoul; do
+                TZDIR=$PWD reservation-service import cap.csv --item cap --skip-untracked --time-zone $zone --dry-run
+                echo "status $?"
             done
             """#)
-        #expect(
-            output.split(separator: "\n").filter { $0.contains("opens") } == [
-                "  opens: 2031-01-04T07:00:00Z", "  opens: 2031-01-04T01:00:00Z",
-            ])
+        for expected in ["  opens: 2031-01-04T07:00:00Z", "tzdata", "status 64"] {
+            #expect(output.contains(expected), "\(output)")
+        }
     }
 
     @Test("A dry run, a refused import and an export do not create a store", arguments: StoreKind.allCases)

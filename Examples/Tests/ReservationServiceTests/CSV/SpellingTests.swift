@@ -122,7 +122,6 @@ struct SpellingTests {
             coach,,'90s,,,,
             객실,1-2,,2031-03-04,8,,
             """)
-        try await shop.buy(2, of: "0017")
         try await shop.service.restock(.counted("never imported"), by: 1, actor: "test", key: "k")
         let text = try await shop.exportedStock(isVerbatim: isVerbatim)
         #expect(text.contains("'0017,") != isVerbatim && !text.contains("never"))
@@ -135,5 +134,18 @@ struct SpellingTests {
         }
         let report = try await shop.load(shop.exportedStock(isVerbatim: isVerbatim))
         #expect(report.count == 1 && report[0].hasPrefix("Nothing to change"), "\(report)")
+    }
+
+    @Test(
+        "Without the check of ids, a seat that a spreadsheet has converted is sold twice",
+        arguments: [("1-2", "1/2/2031"), ("19:30", "7:30:00 PM"), ("É1", "Ã‰1")])
+    func soldTwice(original: String, saved: String) async throws {
+        let shop = try await TestShop("item,seat\ncoach,\(original)")
+        try await shop.load("item,seat\ncoach,\(saved)", options: Self.similar)
+        for (seat, buyer) in [(original, "ann"), (saved, "bob")] {
+            let hold = try await shop.service.reserve([Line(.seat("coach", seat))], for: buyer, key: "click")
+            _ = try await shop.service.confirm(hold.id, for: buyer)
+        }
+        #expect(try await shop.service.inventory.totals(of: ["coach"]).map(\.sold) == [2])
     }
 }

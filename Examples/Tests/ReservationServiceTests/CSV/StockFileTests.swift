@@ -36,31 +36,37 @@ struct StockFileTests {
         #expect(try read(text).levels == Self.levels)
     }
 
-    @Test("UTF-16 is read with and without a byte order mark", arguments: ["", "\u{FEFF}"], [true, false])
-    func utf16(mark: String, isBigEndian: Bool) async throws {
-        let data = try #require((mark + Self.clean).data(using: isBigEndian ? .utf16BigEndian : .utf16LittleEndian))
-        #expect(try StockFile(Array(data)).levels == Self.levels)
-        #expect(try await causes(data.dropLast())[0].contains("cut off"))
+    @Test("UTF-16 needs a byte order mark or --encoding", arguments: [true, false])
+    func utf16(isBigEndian: Bool) async throws {
+        let bytes = { (text: String) in
+            Array(text.data(using: isBigEndian ? .utf16BigEndian : .utf16LittleEndian) ?? Data())
+        }
+        #expect(try StockFile(bytes("\u{FEFF}" + Self.clean)).levels == Self.levels)
+        #expect(try StockFile(bytes(Self.clean), encoding: isBigEndian ? "UTF-16BE" : "UTF-16LE").levels == Self.levels)
+        #expect(try await causes(bytes("\u{FEFF}" + Self.clean).dropLast())[0].contains("not valid UTF-16"))
+        // These bytes are also valid UTF-8.
+        #expect(try await causes(bytes("item,capacity\n中,1"))[0].contains("--encoding"))
     }
 
-    @Test("The code pages of Korean and Western Excel are recognized, and others must be named")
-    func codePages() async throws {
-        let file = { (item: [UInt8]) in Array("capacity,item\n1,".utf8) + item }
-        let korean = try StockFile(file([0xB0, 0xF8, 0xBF, 0xAC]))
-        #expect(korean.levels[0].bucket.item == "공연")
-        #expect(korean.notes == ["The file was read as CP949. If \"공연\" looks wrong, pass --encoding."])
-        // These bytes are also valid CP949.
-        #expect(try StockFile(file([0x47, 0x72, 0xF6, 0xDF, 0x65])).levels[0].bucket.item == "Größe")
-        let russian = file([0xC7, 0xE0, 0xEB, 0xFB])
-        #expect(try await causes(russian)[0].hasPrefix("row 2: the text is not UTF-8"))
-        #expect(try StockFile(russian, encoding: "CP1251").levels[0].bucket.item == "Залы")
+    @Test(
+        "A code page is never guessed",
+        arguments: [
+            ([0xB0, 0xF8, 0xBF, 0xAC], "CP949", "공연"), ([0x47, 0x72, 0xF6, 0xDF, 0x65], "CP1252", "Größe"),
+            ([0x74, 0x72, 0x69, 0xE8, 0x6B, 0x6F], "CP1250", "tričko"), ([0xC7, 0xE0, 0xEB, 0xFB], "CP1251", "Залы"),
+        ] as [([UInt8], String, String)])
+    func codePages(bytes: [UInt8], encoding: String, item: String) async throws {
+        let file = Array("capacity,item\r\n1,".utf8) + bytes
+        let cause = try await causes(file)[0]
+        #expect(cause.hasPrefix("row 2: the text is not valid UTF-8") && cause.contains(encoding))
+        #expect(try StockFile(file, encoding: encoding).levels[0].bucket.item == item)
     }
 
     @Test(
         "Numbers are read with any common thousands separator, decimal mark or notation",
         arguments: ["1,000", "1.000", "1 000", "1\u{202F}000", "1'000", "1000.0", "1.000,00", "1.00E+03", "１０００"])
     func numbers(cell: String) throws {
-        #expect(try read("item\tcapacity\na\t\(cell)\nb\t5").levels.map(\.capacity) == [1_000, 5])
+        let other = ["1,000", "1.000"].contains(cell) ? cell.replacing("000", with: "200") : "1200"
+        #expect(try read("item\tcapacity\na\t\(cell)\nb\t\(other)").levels.map(\.capacity) == [1_000, 1_200])
     }
 
     @Test(
@@ -68,7 +74,7 @@ struct StockFileTests {
         arguments: [
             (",", "2.000 12.000 0.000", nil, [2, 12, 0]), (";", "2.000 0.000", nil, [2, 0]),
             (";", "2,000 1200,000", nil, [2, 1_200]), (",", "2.000 5.00", nil, [2, 5]),
-            (",", "3.000 3", nil, [3_000, 3]),
+            (";", "3.000 1.200", nil, [3_000, 1_200]), ("\t", "1,200", nil, [1_200]), (";", "1.000 5.0", nil, [1, 5]),
             (",", "3.000 3", ".", [3, 3]), (",", "3.000", ",", [3_000]), (";", "3,000 3.000", ".", [3_000, 3]),
         ] as [(String, String, Character?, [Int])])
     func decimals(separator: String, cells: String, mark: Character?, numbers: [Int]) throws {
@@ -108,7 +114,7 @@ struct StockFileTests {
 
     private static let mistakes: [(String, String)] = [
         ("", "the file is empty"),
-        ("PK\u{3}\u{4}", "this is a workbook (.xlsx"),
+        ("PK\u{3}\u{4}", "this is a workbook"),
         ("shirt,5", "none of the first 100 rows is a header"),
         ("item,seat\n", "row 1: there are no rows"),
         ("item,capacity,limt\na,9,2", "row 1: the column \"limt\" is unknown: pass --column limit=limt if"),
@@ -120,7 +126,10 @@ struct StockFileTests {
         ("item,capacity,limit\na,1,500,", "row 2: the row has more cells"),
         ("item,seat,capacity\na,100", "row 2, column seat: \"100\" may be a capacity"),
         ("item,capacity\na,1.000", "row 2, column capacity: \"1.000\" is ambiguous"),
-        ("item;capacity\na;1.000\nb;5.0", "row 2, column capacity: \"1.000\" is ambiguous"),
+        ("item;capacity\na;3.000", "row 2, column capacity: \"3.000\" is ambiguous"),
+        ("item,capacity\na,3.000\nb,5", "row 2, column capacity: \"3.000\" is ambiguous"),
+        ("item;capacity\na;1.200\nb;5.0", "row 2, column capacity: \"1.200\" is ambiguous"),
+        ("item\tcapacity\na\t1.000\nb\t5", "row 2, column capacity: \"1.000\" is ambiguous"),
         ("item;capacity\na;5,000\nb;0", "row 2, column capacity: \"5,000\" is ambiguous"),
         ("item,night,capacity\na,03/04/2031,1\nb,25.04.2031,1", "row 2, column night: \"03/04/2031\" is ambiguous"),
         ("item,capacity\na,2.5", "row 2, column capacity: \"2.5\" is not a whole number"),
@@ -148,6 +157,8 @@ struct StockFileTests {
         ("item,seat,night\na,1,2031-03-04", "row 2, column night: a row can have a seat or a night"),
         ("item,night,capacity\na,03/04/2031,1", "row 2, column night: \"03/04/2031\" is ambiguous"),
         ("item,night,capacity\na,25-04-31,1", "row 2, column night: \"25-04-31\" is ambiguous"),
+        ("item,night,capacity\na,4/3/31,1", "row 2, column night: \"4/3/31\" is ambiguous"),
+        ("item,night,capacity\na,2031-03-04 10:00,1", "row 2, column night: \"2031-03-04 10:00\" has a time of day"),
         ("item,night,capacity\na,2031-02-29,1", "row 2, column night: \"2031-02-29\" is not a valid date"),
         ("item,night,capacity\na,47911,1", "row 2, column night: \"47911\" looks like a spreadsheet's serial"),
     ]

@@ -7,7 +7,7 @@ import Testing
 struct TestShop {
     let store = InMemoryReservationStore()
     let service: ReservationService
-    var timeZone: TimeZone?
+    var timeZone: ImportZone?
 
     init(_ stock: String? = nil) async throws {
         service = try ReservationService(store: store)

@@ -5,9 +5,9 @@ import Testing
 
 @Suite("Importing windows of sale")
 struct WindowImportTests {
-    private func shop(in zone: String? = "europe/berlin") async throws -> TestShop {
+    private func shop(in zone: String? = "Europe/Berlin") async throws -> TestShop {
         var shop = try await TestShop()
-        shop.timeZone = zone.flatMap(TimeZone.init(argument:))
+        shop.timeZone = try zone.map(ImportZone.init)
         return shop
     }
 
@@ -42,7 +42,8 @@ struct WindowImportTests {
             ("2031-03-04 10:00 EST,", "is not a valid time"),
             ("2031-03-04 25:00,", "is not a valid time"), ("10:00,", "is not a valid time"),
             ("03/04/2031 10:00,", "--date-order"),
-            ("soon,", "is not a date"),
+            ("soon,", "is not a valid date"), ("2031-03-04 13:00 pm,", "is not a valid time"),
+            ("4/3/31 10:00,", "four-digit year"),
             ("2031-03-04 10:00,2031-03-04 10:00", "closes must be later than opens"),
         ])
     func doubts(cells: String, cause: String) async throws {
@@ -53,9 +54,11 @@ struct WindowImportTests {
     @Test("A time without an offset needs --time-zone, which does not accept abbreviations such as EST")
     func zones() async throws {
         #expect(try await shop(in: nil).causes("item,capacity,opens\na,1,2031-03-04 10:00")[0].contains("--time-zone"))
-        #expect(
-            ["UTC", "+09:00", "Asia/Seoul"].map { TimeZone(argument: $0)?.secondsFromGMT() } == [0, 32_400, 32_400])
-        #expect(["EST", "", "Mars/Olympus"].allSatisfy { TimeZone(argument: $0) == nil })
+        for (zone, hour) in [("UTC", "10"), ("+09:00", "01"), ("Asia/Seoul", "01")] {
+            let report = try await shop(in: zone).load("item,capacity,opens\na,1,2031-03-04 10:00:00.05")
+            #expect(report.contains("  opens: 2031-03-04T\(hour):00:00.050Z"), "\(report)")
+        }
+        for zone in ["EST", "", "Mars/Olympus"] { #expect(throws: ImportRefusal.self) { try ImportZone(zone) } }
     }
 
     @Test("A missing column keeps a window, an empty one removes it, and a similar title is not ignored")

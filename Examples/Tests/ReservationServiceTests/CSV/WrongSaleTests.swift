@@ -215,4 +215,12 @@ struct WrongSaleTests {
     func namedTotal(rows: String) async throws {
         #expect(try await TestShop().load("section,row,seat\n\(rows)", item: "g").last?.hasPrefix("Imported") == true)
     }
+
+    @Test("If a mistyped title were ignored, the sale would open early")
+    func mistypedTitle() async throws {
+        let (shop, file) = (try await TestShop(), "item,capacity,opnes\ncap,5,2091-03-04T10:00Z")
+        #expect(try await shop.causes(file)[0].contains("--column opens=opnes"))
+        try await shop.load(file, columns: [.opens: ""])
+        try await shop.buy(1, of: "cap")
+    }
 }

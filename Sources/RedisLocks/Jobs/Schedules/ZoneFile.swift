@@ -6,11 +6,13 @@
 
 /// A time zone's offsets from UTC, read from the system's TZif file (RFC 9636). Times are in seconds.
 ///
-/// Foundation knows no zones in a static program, and the C library has only one zone for the whole process.
-package struct ZoneFile: Sendable {
+/// Foundation knows no zones in a static program, and the C library has only one zone for the whole process. The example
+/// service shares this type, but it is not part of the library's promised API.
+@_spi(ReservationService)
+public struct ZoneFile: Sendable {
     /// Why a zone cannot be used, and what to do. It completes a sentence that ends in "the time zone NAME, ".
-    package struct Failure: Error {
-        package let reason: String
+    public struct Failure: Error {
+        public let reason: String
     }
 
     /// Real files have at most 4 KB.
@@ -22,11 +24,11 @@ package struct ZoneFile: Sendable {
     /// Applies from the last transition on.
     private let rule: ZoneRule?
 
-    package static var systemFolder: String {
+    public static var systemFolder: String {
         ProcessInfo.processInfo.environment["TZDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
     }
 
-    package init(named name: String, in folder: String = systemFolder) throws(Failure) {
+    public init(named name: String, in folder: String = systemFolder) throws(Failure) {
         let advice: String = #"write a name such as "Europe/Berlin" or "UTC", with its capitals"#
         guard name.utf8.count <= 255, name.wholeMatch(of: #/[A-Za-z0-9_+\-]+(/[A-Za-z0-9_+\-]+)*/#) != nil else {
             throw Failure(reason: "which is not the name of a zone; \(advice)")
@@ -65,7 +67,7 @@ package struct ZoneFile: Sendable {
         transitions = zip(block.times, block.types).map { ($0, block.offsets[$1]) }
     }
 
-    package func offset(at time: Int64) -> Int64 {
+    public func offset(at time: Int64) -> Int64 {
         if let rule, time >= transitions.last?.time ?? .min { return rule.offset(at: time) }
         return transitions.last { $0.time <= time }?.offset ?? firstOffset
     }

@@ -1,5 +1,5 @@
 import Foundation
-import RedisLocks
+@_spi(ReservationService) import RedisLocks
 import Testing
 
 @Suite("Schedules")

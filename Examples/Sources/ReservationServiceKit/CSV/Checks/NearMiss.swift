@@ -31,8 +31,9 @@ struct NearMiss {
         guard isTime || column == .limit || column == .onHand else { return }
         let cells: Set<String> = Set(table.rows.map { $0[position] }).filter { $0.contains(where: \.isNumber) }
         let numbers: NumberReader = NumberReader(column: cells, separator: table.separator, decimalMark: mark)
+        let times = TimeReader(cells: isTime ? cells : [], order: .dmy)
         let read: [String: Int] = cells.reduce(into: [:]) { read, cell in
-            read[cell] = isTime ? TimeReader.secondsUntilDay(cell) : try? numbers.read(cell, in: -1...Int.max)
+            read[cell] = isTime ? times.secondsUntilDay(cell) : try? numbers.read(cell, in: -1...Int.max)
         }
         guard !cells.isEmpty else { return nil }
         // In a file with a sale price, "sale start" means the start of a discount.

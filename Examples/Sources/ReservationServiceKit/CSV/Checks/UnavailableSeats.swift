@@ -1,7 +1,7 @@
 /// Finds seats that would go on sale although an ignored column, such as `status` or `qty`, says that they are not free.
 struct UnavailableSeats {
-    private static let yes: Set<String> = ["yes", "y", "true", "t", "x"]
-    private static let no: Set<String> = ["no", "n", "false", "f"]
+    static let yes: Set<String> = ["yes", "y", "true", "t", "x"]
+    static let no: Set<String> = ["no", "n", "false", "f"]
     private static let free: Set<String> = [
         "free", "available", "open", "vacant", "unsold", "not sold", "active", "ok", "on sale", "for sale", "판매가능",
     ]
@@ -21,7 +21,7 @@ struct UnavailableSeats {
         let header: StockHeader = table.header
         guard header.has(.seat), header.has(.capacity) || header.lacks(.capacity) else { return }
         let rows = table.rows.filter { !table[$0, .seat].isEmpty && Self.number(in: table[$0, .capacity]) != 0 }
-        for (position, title) in header.unread {
+        for (position, title) in header.unread where !header.isExport || CellText.folded(title.text) != "sold" {
             guard title.names(.capacity) || title.namesUnavailability || title.namesAvailability else { continue }
             var remedy: String = "if a seat is not for sale, give it a 0 in the column capacity"
             if title.names(.capacity) { remedy = "pass \(StockHeader.option(.capacity, title.text)) if it has 1 or 0" }

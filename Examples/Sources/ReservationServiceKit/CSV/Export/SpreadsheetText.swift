@@ -5,6 +5,9 @@ package enum SpreadsheetText {
     /// The words that can occur in numbers, dates and times.
     private static let numberWords = Set("e t z am pm 년 월 일 시 분 초".split(separator: " "))
 
+    private static let months: [Substring] =
+        "january february march april may june july august september october november december".split(separator: " ")
+
     /// Inserts an apostrophe wherever a formula, a number or a date would begin.
     package static func protecting(_ text: String) -> String {
         var result = String.UnicodeScalarView()
@@ -27,6 +30,8 @@ package enum SpreadsheetText {
         return candidates.first { protecting($0) == cell } ?? cell
     }
 
+    private static func isMonth(_ word: Substring) -> Bool { word.count >= 3 && months.contains { $0.hasPrefix(word) } }
+
     private static func isAtRisk(_ text: String) -> Bool {
         let folded = CellText.folded(text)
         guard let first = folded.first else { return false }
@@ -34,7 +39,7 @@ package enum SpreadsheetText {
         // Spreadsheets show and save such short integers unchanged.
         if CellText.isDigits(text), text.count <= 11, first != "0" { return false }
         let words = folded.split { !$0.isLetter }
-        let beginsDate = { (word: Substring) in DateReader.month(named: word) != nil || word == "오전" || word == "오후" }
+        let beginsDate = { (word: Substring) in isMonth(word) || word == "오전" || word == "오후" }
         if first.isLetter, !(words.first.map(beginsDate) ?? false) || !folded.contains(where: \.isNumber) {
             return false
         }

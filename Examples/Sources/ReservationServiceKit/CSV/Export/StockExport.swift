@@ -2,7 +2,7 @@
 
 /// Writes capacities and terms as a stock file. Importing that file again changes nothing.
 package struct StockExport {
-    /// The columns for windows of sale and for layouts are added if any item has one.
+    /// The columns for windows of sale and for layouts are added if any item has one. `sold` and `closed` come last.
     static let columns: [StockColumn] = [.item, .name, .seat, .night, .capacity, .limit, .strategy]
 
     private let store: any ReservationStore
@@ -37,6 +37,7 @@ package struct StockExport {
         let hasWindows = ids.contains { stored.states[$0]?.terms.window ?? SaleWindow() != SaleWindow() }
         let columns =
             Self.columns + (hasWindows ? [.opens, .closes] : []) + (layouts.isEmpty ? [] : StockColumn.layoutColumns)
+            + StockColumn.exportColumns
         var text = writer.header(columns.map(\.rawValue))
         let listed: [String] = ids.filter { stored.states[$0]?.terms.kind != nil || !hasImports }
         var result = (written: 0, omitted: ids.count - listed.count)
@@ -53,7 +54,10 @@ package struct StockExport {
                 continue
             }
             result.written += 1
-            text += rows(of: buckets, terms: Self.completed(terms), layout: layouts[id], columns: columns)
+            let isClosed: Bool = stored.states[id]?.isClosed ?? false
+            text += rows(
+                of: buckets, item: ItemState(terms: Self.completed(terms), isClosed: isClosed), layout: layouts[id],
+                columns: columns)
             guard text.utf8.count > 65_536 else { continue }
             try await output(text)
             text = ""
@@ -83,7 +87,7 @@ package struct StockExport {
     }
 
     /// The terms appear only in the first row, so that there is one cell to edit. Seats are in the order of their rows.
-    private func rows(of buckets: [BucketState], terms: ItemTerms, layout: SeatLayout?, columns: [StockColumn])
+    private func rows(of buckets: [BucketState], item: ItemState, layout: SeatLayout?, columns: [StockColumn])
         -> String
     {
         let places = layout?.rows.flatMap(\.seats) ?? []
@@ -106,7 +110,9 @@ package struct StockExport {
                 case .rank: location?.rank.map { String($0) } ?? ""
                 case .rowOrder: location.map { String($0.rowOrder) } ?? ""
                 case .seatID: location == nil ? "" : writer.cell(bucket.label)
-                default: index == 0 ? writer.cell(terms[column] ?? "") : ""
+                case .sold: String(entry.state.sold)
+                case .closed: index == 0 && item.isClosed ? "yes" : ""
+                default: index == 0 ? writer.cell(item.terms[column] ?? "") : ""
                 }
             }
             return writer.row(cells)

@@ -31,6 +31,8 @@ struct ImportPlan {
         rows["terms"] = changing.map(\.row)
     }
 
+    var closing: [ItemUpdate] { updates.filter(\.closes) }
+
     /// The idempotency key depends on the counts alone. Saving the file again, sorting it or correcting a name makes no new count.
     /// Stores keep these keys for good, so the text must not change.
     var countKey: String {
@@ -40,9 +42,11 @@ struct ImportPlan {
 
     func report(_ result: StocktakeResult, isDryRun: Bool) -> [String] {
         let isCounted = !counts.isEmpty && !result.isRepetition
-        // After a lost response, the store reports no changes, because the first attempt has made them.
+        // After a lost response, the store reports no changes, because the first attempt has made them. Nor does it
+        // report as new the buckets that were created to close an item.
         let changes =
-            result.changes.isEmpty ? updates.flatMap { $0.expectedChanges(appliesCounts: isCounted) } : result.changes
+            result.changes.isEmpty || !closing.isEmpty
+            ? updates.flatMap { $0.expectedChanges(appliesCounts: isCounted) } : result.changes
         let byItem = Dictionary(grouping: changes, by: \.bucket.item)
         let available = Dictionary(zip(counts.map(\.bucket.item), isCounted ? result.available : [])) { first, _ in
             first

@@ -41,6 +41,16 @@ struct ItemUpdate {
         keptTerms = columns.filter { item.terms[$0] == nil && terms[$0] != nil }
     }
 
+    /// Whether the file closes the item. That applies only to a new one, so that an old export cannot stop a sale.
+    var closes: Bool {
+        let isNew: Bool =
+            oldTerms.kind == nil && stored.values.allSatisfy { $0.capacity == 0 || demoBuckets.contains($0.bucket) }
+        return isNew && item.rows.contains(where: \.isClosed)
+    }
+
+    /// The bucket that must be created before the item can be closed.
+    var placeholder: StockLevel? { stored.isEmpty ? StockLevel(item.rows[0].bucket, capacity: 0) : nil }
+
     /// The units that are free or held after the import.
     var unsoldUnits: Int {
         let added: Int = expectedChanges(appliesCounts: true).reduce(0) { $0 + $1.after - ($1.before ?? 0) }
@@ -52,9 +62,8 @@ struct ItemUpdate {
     var conditionalTerms: ItemTerms? {
         let changesTerms: Bool = StockRow.termColumns.contains { terms[$0] != oldTerms[$0] }
         guard changesTerms || terms.kind != oldTerms.kind || !layout.locations.isEmpty else { return nil }
-        var conditional: ItemTerms = terms.ifUnchanged(from: oldTerms, seats: layout.locations.isEmpty ? nil : oldSeats)
-        conditional.allowsUnplacedSeats = true
-        return conditional
+        return terms.ifUnchanged(from: oldTerms, seats: layout.locations.isEmpty ? nil : oldSeats)
+            .allowingUnplacedSeats()
     }
 
     /// The capacity changes that the file would make, based on the values that were read from the store.
@@ -135,6 +144,12 @@ struct ItemUpdate {
         layout.check(refusal: &refusal)
         for row in item.rows {
             if let sentence = shortfall(of: row) { refusal.add(row: row.number, .capacity, sentence) }
+            guard let sold = row.sold, stored[row.bucket] == nil else { continue }
+            refusal.add(
+                row: row.number, .sold,
+                "\(row.bucket) has \(CellText.quoted(sold)) sold, but is not in this store, so those units would go on sale "
+                    + "again: to move a shop, restore a backup. To use the file as a template for new stock, pass --column sold="
+            )
         }
     }
 
@@ -212,7 +227,11 @@ struct ItemUpdate {
         if terms[.closes] != oldTerms[.closes], let closes = terms.window.closesAt, closes <= Date() {
             lines.append("is not on sale: its closing time has passed")
         }
-        if isClosed { lines.append("stays closed: reopen it on the operator's page") }
+        if isClosed || closes { lines.append("\(closes ? "is" : "stays") closed: reopen it on the operator's page") }
+        if !isClosed, !closes, item.rows.contains(where: \.isClosed) {
+            lines.append(
+                "stays open, because the column closed applies only to new items: close it on the operator's page")
+        }
         return lines
     }
 

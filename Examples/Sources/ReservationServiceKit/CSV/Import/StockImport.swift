@@ -66,10 +66,9 @@ package struct StockImport {
     private func compare(hasSwept: Bool = false) async throws -> [ItemUpdate] {
         let stored = try await StoredItems(store, service)
         // A verbatim export writes the id '10452 just as Shopify writes 10452.
-        let isOwnExport: Bool = StockExport.columns.allSatisfy(file.header.has)
         var items = IDMatcher(
             .item, stored: stored.ids, cells: file.rows.map(\.bucket.item), allowsSimilar: options.allowsSimilarIDs,
-            marksNumbers: !isOwnExport)
+            marksNumbers: !file.header.isExport)
         var refusal = file.refusal
         var updates: [ItemUpdate] = []
         let groups = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }
@@ -135,6 +134,7 @@ package struct StockImport {
 
     private func apply(_ plan: ImportPlan, dryRun: Bool) async throws(ReservationError) -> StocktakeResult {
         let inventory = service.inventory
+        if !dryRun { try await close(plan.closing) }
         guard !plan.counts.isEmpty else {
             let changes = try await inventory.set(plan.levels, terms: plan.terms, actor: "import", dryRun: dryRun)
             return StocktakeResult(isRepetition: false, changes: changes, available: [])
@@ -147,5 +147,12 @@ package struct StockImport {
         }
         return try await inventory.count(
             plan.counts, levels: plan.levels, terms: plan.terms, actor: "import", key: key, dryRun: dryRun)
+    }
+
+    /// Closes new items before they get their units, so that they are never on sale.
+    private func close(_ updates: [ItemUpdate]) async throws(ReservationError) {
+        let placeholders: [StockLevel] = updates.compactMap(\.placeholder)
+        if !placeholders.isEmpty { try await service.inventory.set(placeholders, actor: "import") }
+        for update in updates { try await service.inventory.close(update.item.id, actor: "import") }
     }
 }

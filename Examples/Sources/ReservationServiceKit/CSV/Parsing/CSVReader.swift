@@ -1,7 +1,7 @@
 /// Reads the records of RFC 4180 from UTF-8, with any line end.
 ///
-/// It works on bytes. A parser that works on `Character`s, as SwiftCSV does, overlooks a quote or a separator that an accent or
-/// an emoji modifier follows, and ends a row at any Unicode line separator.
+/// SwiftCSV cannot replace it, because it swallows all rows after a quote that is not closed. It also works on `Character`s,
+/// and so overlooks a quote or a separator that an accent follows.
 struct CSVReader {
     struct Record {
         var cells: [String] = []

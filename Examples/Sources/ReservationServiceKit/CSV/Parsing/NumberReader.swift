@@ -6,19 +6,17 @@ struct NumberReader {
     private(set) var note: String?
 
     init(column: Set<String>, separator: Character, decimalMark: Character?) {
-        // Spreadsheets separate cells with semicolons in locales where the comma is the decimal mark.
-        let usual: Character? = [",": ",", ";": "."][separator]
-        let evidence = Dictionary(grouping: column) { Set(Self.readings(of: $0).keys) }
-        // A column that is formatted with three decimals has them in every cell, except perhaps a zero.
-        let hasPlainNumber = column.contains { CellText.isDigits($0) && $0 != "0" }
+        let evidence: [Set<Character>: [String]] = Dictionary(grouping: column, by: Self.possibleThousandsMarks)
         for (mark, other) in zip(Self.marks, Self.marks.reversed()) {
+            // Where the comma is the decimal mark, spreadsheets do not separate cells with it.
+            let isUsual: Bool = mark == "," && separator == ","
             if let decimalMark {
                 thousandsMarks[mark] = mark == decimalMark ? other : mark
             } else if let decimals = evidence[[other]] {
-                // Only a cell such as `0.000` outweighs the separator.
-                let isClear: Bool = mark != usual || decimals.contains { $0.dropLast(3).last == mark }
+                // Only a cell such as `0,000` outweighs the separator.
+                let isClear: Bool = !isUsual || decimals.contains { $0.dropLast(3).last == mark }
                 if isClear, evidence[[mark]] == nil { thousandsMarks[mark] = other }
-            } else if mark == usual || hasPlainNumber || evidence[[mark]] != nil {
+            } else if isUsual || evidence[[mark]] != nil {
                 thousandsMarks[mark] = mark
             }
         }
@@ -50,6 +48,12 @@ struct NumberReader {
 
     private static let marks: [Character] = [",", "."]
     private static let advice: String = "pass --decimal-mark point or --decimal-mark comma"
+
+    /// `3.000` allows both marks, but `1.200` is a whole number only if the point marks thousands.
+    private static func possibleThousandsMarks(in cell: String) -> Set<Character> {
+        let all: [Character: Double] = readings(of: cell)
+        return Set((all.count > 1 ? all.filter { $0.value == $0.value.rounded() } : all).keys)
+    }
 
     private static func doubtfulMark(in cell: String) -> Character? {
         Set(readings(of: cell).values).count > 1 ? CellText.folded(cell).first(where: marks.contains) : nil

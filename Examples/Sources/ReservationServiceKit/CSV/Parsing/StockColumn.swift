@@ -6,6 +6,10 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
     case section, row, position, rank
     case seatID = "seat_id"
     case rowOrder = "row_order"
+    case sold, closed
+
+    /// These columns are read only in our own export. Other programs use the same titles for other things.
+    static let exportColumns: [StockColumn] = [.sold, .closed]
 
     /// These columns are read only in a file that has seats, and also rows or sections. Other programs use the same
     /// titles for other things.
@@ -32,6 +36,8 @@ package enum StockColumn: String, CaseIterable, Sendable, CustomStringConvertibl
         case .rank: "says how good a seat is"
         case .seatID: "holds the label under which a seat is stored"
         case .rowOrder: "says how good a row is"
+        case .sold: "counts the units that were sold when the file was exported"
+        case .closed: "says whether a new item is closed"
         }
     }
 }

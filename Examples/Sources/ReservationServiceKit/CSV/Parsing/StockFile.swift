@@ -15,7 +15,7 @@ package struct StockFile {
     /// of them at once.
     package private(set) var refusal: ImportRefusal
     /// Notes for the user on what was ignored or inferred while reading the file.
-    package private(set) var notes: [String]
+    package private(set) var notes: [String] = []
 
     /// Throws only if the rows cannot be checked at all.
     ///
@@ -25,15 +25,15 @@ package struct StockFile {
     ///   - skipsUntracked: Whether rows without an item or a count are skipped, and negative counts are read as 0.
     ///   - asWritten: Whether rows are imported although they look like totals, merged cells or the like.
     package init(
-        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: (any TimeZoneRules)? = nil,
+        _ bytes: [UInt8], encoding: String? = nil, dateOrder: DateOrder? = nil, timeZone: ImportZone? = nil,
         columns: [StockColumn: String] = [:], item: String? = nil, skipsUntracked: Bool = false,
         asWritten: Bool = false, decimalMark: Character? = nil, progress: (String) -> Void = { _ in }
     ) throws(ImportRefusal) {
         guard bytes.count <= Self.maximumBytes else {
             throw ImportRefusal("the file is larger than \(Self.maximumBytes >> 20) MiB: split it into several files")
         }
-        let saved = try SavedText(bytes, encoding: encoding)
-        let table = try StockTable(saved.text, mapping: columns, item: item, progress: progress)
+        let text: String = try SavedText.read(bytes, encoding: encoding)
+        let table = try StockTable(text, mapping: columns, item: item, progress: progress)
         let reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone, decimalMark: decimalMark)
         header = table.header
         headerRow = table.headerRow
@@ -41,7 +41,6 @@ package struct StockFile {
         refusal.takesRowsAsWritten = asWritten
         nearMisses = NearMiss.all(in: table, decimalMark: decimalMark)
         unavailable = UnavailableSeats(table)
-        notes = [saved.note].compactMap(\.self)
         if case let ignored = header.ignored, !ignored.isEmpty {
             notes.append("Ignored the column\(ignored.count == 1 ? "" : "s") \(StockHeader.list(ignored)).")
         }

@@ -29,6 +29,10 @@ struct StockRow {
     let doubts: [StockColumn: String]
     /// `nil` unless it is a seat with a section or a row.
     let seating: Seating?
+    /// The cell `sold` of an export, if it shows sales.
+    let sold: String?
+    /// Whether an export says that the item is closed.
+    let isClosed: Bool
 
     /// The columns that apply to the whole item.
     static let termColumns: [StockColumn] = [.name, .limit, .strategy, .opens, .closes]
@@ -62,10 +66,10 @@ struct StockRowReader {
     private let wordyColumns: [StockColumn]
     private var numbers: [StockColumn: NumberReader] = [:]
     private let sections: Set<String>
-    private let nights: DateReader
+    private let nights: TimeReader
     private let times: TimeReader
 
-    init(_ table: StockTable, dateOrder: DateOrder?, timeZone: (any TimeZoneRules)?, decimalMark: Character?) {
+    init(_ table: StockTable, dateOrder: DateOrder?, timeZone: ImportZone?, decimalMark: Character?) {
         self.table = table
         let wordy = [StockColumn.position, .rank, .rowOrder].filter { column in
             let cells = table.values(of: column).subtracting([""])
@@ -76,7 +80,7 @@ struct StockRowReader {
             (table.header.has($0) || $0 == .item || $0 == .capacity) && !wordy.contains($0)
         }
         sections = table.values(of: .section)
-        nights = DateReader(column: table.values(of: .night), order: dateOrder)
+        nights = TimeReader(cells: table.values(of: .night), order: dateOrder)
         times = TimeReader(
             cells: table.values(of: .opens).union(table.values(of: .closes)), order: dateOrder, zone: timeZone)
         for column in [StockColumn.capacity, .onHand, .limit, .position, .rank, .rowOrder] {
@@ -130,7 +134,7 @@ struct StockRowReader {
             units: flawed.isDisjoint(with: [.capacity, .onHand]) ? units : nil,
             terms: values.filter { StockRow.termColumns.contains($0.key) },
             doubts: RowDoubts.find(in: row, of: table, sections: sections),
-            seating: Self.seating(values))
+            seating: Self.seating(values), sold: values[.sold], isClosed: values[.closed] != nil)
     }
 
     private static func seating(_ values: [StockColumn: String]) -> StockRow.Seating? {
@@ -161,7 +165,7 @@ struct StockRowReader {
             if isSeat {
                 throw CellFlaw("a row can have a seat or a night, but not both: use a separate item for each show")
             }
-            return try nights.read(cell)
+            return try nights.night(cell)
         case .capacity:
             let capacity = try read(0...Self.largest)
             if isSeat, capacity > 1 {
@@ -182,12 +186,20 @@ struct StockRowReader {
             }
             return String(try read(0...Self.largest))
         case .limit: return String(try read(1...Self.largest))
-        case .opens, .closes: return try times.read(cell, allowsDay: column == .opens)
+        case .opens, .closes: return try times.instant(cell, allowsDay: column == .opens)
         case .section, .row: return SpreadsheetText.unprotecting(try identifier(cell) { .seat("any", $0) })
         case .seat, .seatID: return try identifier(cell) { .seat("any", $0) }
         case .position: return String(try read(0...100_000))
         case .rank: return String(try read(0...1_000_000_000))
         case .rowOrder: return String(try read(0...1_000_000))
+        case .sold: return cell.allSatisfy("0.,".contains) ? nil : cell
+        case .closed:
+            let answer: String = CellText.folded(cell)
+            if answer == "0" || UnavailableSeats.no.contains(answer) { return nil }
+            guard answer == "1" || UnavailableSeats.yes.contains(answer) else {
+                throw CellFlaw(cell, "is neither yes nor no: write yes, or leave the cell empty")
+            }
+            return answer
         case .name:
             let name = SpreadsheetText.unprotecting(cell)
             if name.utf8.count > Self.nameLength {

@@ -1,52 +1,96 @@
 import Foundation
 
-/// Reads the times at which sales open and close, and returns them in the form `2031-03-04T09:00:00Z`.
+/// Reads the nights of a file, or the times at which its sales open and close.
 struct TimeReader {
-    private let dates: DateReader
-    private let zone: (any TimeZoneRules)?
+    private typealias Parts = (date: String, time: String?, zone: String?)
+
+    // It needs no guard: it is immutable, and holds none of the closures that keep `Regex` from being `Sendable`.
+    nonisolated(unsafe) private static let dateTimeAndZone =
+        #/(.+?)(?:,? at |,? +|t)((?:오[전후] ?)?[0-9]{1,2}(?::[0-9:.]+(?: ?[ap]\.?m\.?)?| ?[ap]\.?m\.?)) ?(.+)?/#
+
+    private let parts: [String: Parts]
+    private let dates: DateColumn
+    /// The seconds since midnight of each valid time of day.
+    private let seconds: [String: TimeInterval]
+    private let zone: ImportZone?
 
     /// - Parameter zone: The time zone for times without an offset.
-    init(cells: Set<String>, order: DateOrder?, zone: (any TimeZoneRules)?) {
-        dates = DateReader(column: Set(cells.map { WrittenTime($0).date }), order: order)
+    init(cells: Set<String>, order: DateOrder?, zone: ImportZone? = nil) {
+        parts = cells.subtracting([""]).reduce(into: [:]) { $0[$1] = Self.split($1) }
+        dates = DateColumn(Set(parts.values.map(\.date)), order: order)
+        seconds = Self.seconds(of: Set(parts.values.compactMap(\.time)))
         self.zone = zone
     }
 
     var note: String? { dates.note }
 
+    /// Returns the date in the form `2031-03-04`.
+    func night(_ cell: String) throws(CellFlaw) -> String {
+        let (date, time, zone) = parts[cell] ?? Self.split(cell)
+        // Accept only midnight, because any other time may fall on another day in the hotel's time zone.
+        guard time.map({ seconds[$0] == 0 }) ?? true, zone ?? "z" == "z" else {
+            throw CellFlaw(cell, "has a time of day: write only the date, like 2031-03-04")
+        }
+        return DateColumn.text(try dates.read(date))
+    }
+
+    /// Returns the time in the form `2031-03-04T09:00:00Z`.
+    ///
     /// - Parameter allowsDay: whether a date alone may stand for the beginning of that day.
-    func read(_ cell: String, allowsDay: Bool) throws(CellFlaw) -> String {
-        let written = WrittenTime(cell)
-        guard !written.date.contains(":"), let day = try dates.read(written.date),
-            let midnight = Self.date(day + "T00:00:00Z"), written.isValid
-        else { throw CellFlaw(cell, "is not a valid time: write it like 2031-03-04 10:00 or 2031-03-04T10:00+01:00") }
-        guard written.seconds != nil || allowsDay else {
+    func instant(_ cell: String, allowsDay: Bool) throws(CellFlaw) -> String {
+        let written: Parts = parts[cell] ?? Self.split(cell)
+        let offset: TimeInterval? = written.zone.flatMap(ImportZone.offset)
+        let time: TimeInterval? = written.time.map { seconds[$0] } ?? 0
+        guard let time, offset != nil || written.zone == nil, !written.date.contains(":") else {
+            throw CellFlaw(cell, "is not a valid time: write it like 2031-03-04 10:00 or 2031-03-04T10:00+01:00")
+        }
+        let local: Date = try dates.read(written.date) + time
+        guard written.time != nil || allowsDay else {
             throw CellFlaw(cell, "may mean the beginning or the end of that day: add a time, such as 00:00 or 24:00")
         }
-        let local = midnight.addingTimeInterval(written.seconds ?? 0)
-        if let offset = written.offset { return Self.text(local.addingTimeInterval(-TimeInterval(offset))) }
+        if let offset { return Self.text(local - offset) }
+        return Self.text(local - (try self.offset(of: local, in: cell)))
+    }
+
+    /// The seconds until the earliest day that the cell can mean, in any order of day and month.
+    func secondsUntilDay(_ cell: String) -> Int? {
+        parts[cell].flatMap { dates.earliest($0.date) }.map { Int($0.timeIntervalSinceNow) }
+    }
+
+    private func offset(of local: Date, in cell: String) throws(CellFlaw) -> TimeInterval {
         guard let zone else {
             throw CellFlaw(
                 cell, "has no time zone: pass one, as in --time-zone Europe/Berlin, or add an offset such as +01:00")
         }
-        // The clocks change at most once around a day, so one of these offsets applies, or both, or none.
-        let offsets = Set([-86_400, 86_400].map { zone.secondsFromGMT(for: local.addingTimeInterval($0)) })
-        let valid = offsets.filter { zone.secondsFromGMT(for: local.addingTimeInterval(-TimeInterval($0))) == $0 }
-        guard let offset = valid.first else {
-            throw CellFlaw(
-                cell, "does not exist in \(zone.identifier), because the clocks go forward: choose another time")
+        let offsets: [TimeInterval] = zone.offsets(of: local)
+        guard let offset = offsets.first else {
+            throw CellFlaw(cell, "does not exist in \(zone.name), because the clocks go forward: choose another time")
         }
-        guard valid.count == 1 else {
-            let choices = valid.sorted(by: >).map(Self.text(ofOffset:)).joined(separator: " or ")
-            throw CellFlaw(cell, "occurs twice in \(zone.identifier), because the clocks go back: add \(choices)")
+        guard offsets.count == 1 else {
+            let choices: String = offsets.map { Self.text(ofOffset: Int($0)) }.joined(separator: " or ")
+            throw CellFlaw(cell, "occurs twice in \(zone.name), because the clocks go back: add \(choices)")
         }
-        return Self.text(local.addingTimeInterval(-TimeInterval(offset)))
+        return offset
     }
 
-    /// The seconds until the earliest day that the cell can mean, in any order of day and month.
-    static func secondsUntilDay(_ cell: String) -> Int? {
-        let date = WrittenTime(cell).date
-        return DateOrder.allCases.compactMap { try? DateReader(column: [date], order: $0).read(date) }.min()
-            .flatMap { Self.date($0 + "T00:00:00Z") }.map { Int($0.timeIntervalSinceNow) }
+    private static func split(_ cell: String) -> Parts {
+        let text: String = CellText.folded(SpreadsheetText.unprotecting(cell))
+        guard let (_, date, time, zone) = text.wholeMatch(of: dateTimeAndZone)?.output else { return (text, nil, nil) }
+        return (String(date), String(time), zone.map(String.init))
+    }
+
+    private static func seconds(of times: Set<String>) -> [String: TimeInterval] {
+        guard !times.isEmpty else { return [:] }
+        let patterns = DatePatterns(["H m", "H m s", "h m a", "h m s a", "h a", "a h m", "a h m s"])
+        return times.reduce(into: ["24:00": 86_400, "24:00:00": 86_400]) { seconds, time in
+            // A fraction is read apart, because its leading zeros matter.
+            let fraction: Substring? = time.firstMatch(of: #/:[0-9]{2}:[0-9]{2}(\.[0-9]+)/#)?.output.1
+            let whole: String = fraction.map { time.replacing($0, with: "") } ?? time
+            let english: String = whole.replacing("오전", with: "am").replacing("오후", with: "pm").replacing(
+                ".m", with: "m")
+            guard let read = patterns.readings(of: english).first(where: { _ in true }) else { return }
+            seconds[time] = read.timeIntervalSince1970 + (fraction.flatMap { Double($0) } ?? 0)
+        }
     }
 
     /// Formats a time as ISO 8601, with milliseconds only if they are not zero.
@@ -63,64 +107,5 @@ struct TimeReader {
 
     private static func text(ofOffset seconds: Int) -> String {
         (seconds < 0 ? "-" : "+") + String(format: "%02ld:%02ld", abs(seconds) / 3_600, abs(seconds) / 60 % 60)
-    }
-}
-
-extension TimeZone {
-    /// Parses `Asia/Seoul`, `UTC` or `+09:00`. Abbreviations are rejected, because `EST` has no summer time and `IST`
-    /// means three zones.
-    package init?(argument: String) {
-        let name = CellText.folded(CellText.tidy(argument))
-        if let offset = WrittenTime.offset(name[...]) {
-            self.init(secondsFromGMT: offset)
-        } else if name.contains("/") {
-            let known = Self.knownTimeZoneIdentifiers.first { $0.lowercased() == name.replacing(" ", with: "_") }
-            self.init(identifier: known ?? argument)
-        } else {
-            return nil
-        }
-    }
-}
-
-/// A cell that is split into its date, its time of day and its offset.
-private struct WrittenTime {
-    let date: String
-    /// The seconds since midnight, or `nil` for a date without a time.
-    private(set) var seconds: TimeInterval?
-    private(set) var offset: Int?
-    private(set) var isValid: Bool = true
-
-    init(_ cell: String) {
-        let text = CellText.folded(SpreadsheetText.unprotecting(cell))
-        let pattern =
-            #/(.+?)(?:,? at |,? +|t)(오전|오후)? ?([0-9]{1,2})(?::([0-9]{2})(?::([0-9]{2}(?:\.[0-9]+)?))?|(?= ?[ap]\.?m)) ?(?:([ap])\.?m\.?)? ?(.*)/#
-        guard let (_, day, korean, hours, minutes, rest, english, zone) = text.wholeMatch(of: pattern)?.output else {
-            date = text
-            return
-        }
-        date = String(day)
-        let half = korean ?? english
-        let written = Double(hours) ?? 0
-        let hour =
-            half == nil ? written : written.truncatingRemainder(dividingBy: 12) + (half == "p" || half == "오후" ? 12 : 0)
-        let minute = minutes.flatMap { Double($0) } ?? 0
-        let second = rest.flatMap { Double($0) } ?? 0
-        let total = hour * 3_600 + minute * 60 + second
-        seconds = total
-        offset = Self.offset(zone)
-        isValid =
-            total <= 86_400 && minute < 60 && second < 60 && (half == nil || written <= 12)
-            && (zone.isEmpty || offset != nil)
-    }
-
-    /// Parses `z`, `utc`, `+09:00`, `-0500` or `gmt+1` as an offset in seconds.
-    static func offset(_ text: Substring) -> Int? {
-        if ["z", "utc", "gmt"].contains(text) { return 0 }
-        guard
-            let (_, sign, hours, minutes) = text.wholeMatch(
-                of: #/(?:utc|gmt)? ?([-+])([0-9]{1,2}?)(?::?([0-5][0-9]))?/#)?.output,
-            let hour = Int(hours), hour <= 14
-        else { return nil }
-        return (sign == "-" ? -60 : 60) * (hour * 60 + (minutes.flatMap { Int($0) } ?? 0))
     }
 }

@@ -83,7 +83,7 @@ struct StockUpdate {
         throw .invalid(
             "/levels/\(index)",
             "The first layout of \(first.item) leaves out \(seats.count) seat(s) on sale, such as \(first.label), which would never "
-                + "be offered as best seats. Give all seats their locations in one call.")
+                + "be offered in a block of best seats. Give all seats their locations in one call.")
     }
 
     private func checkTerms() throws(ReservationError) {

@@ -59,7 +59,7 @@ struct MixedShop {
         try await service.inventory.reopen("shirt", actor: "test")
         let windows = [
             (SaleWindow(opensAt: Date() + 3_600), "item-not-open"),
-            (SaleWindow(closesAt: Date() - 1), "item-closed"),
+            (SaleWindow(opensAt: Date() - 3_600, closesAt: Date() - 1), "item-closed"),
         ]
         for (window, refusal) in windows {
             try await service.inventory.set(terms: [ItemTerms("shirt", window: window)], actor: "test")

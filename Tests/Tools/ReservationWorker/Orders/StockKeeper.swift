@@ -8,6 +8,7 @@ struct StockKeeper: Sendable {
     /// Several nights, because the lock on a single row would enforce the buyer's limit by itself.
     static let nights = (1...3).map { Bucket.night(item, "2099-05-0\($0)") }
     static let limit = 7
+    private static let day: TimeInterval = 86_400
     private static let actor = "keeper"
 
     let service: ReservationService
@@ -51,16 +52,18 @@ struct StockKeeper: Sendable {
     /// Afterwards, the item has a window of sale that opens in a moment.
     private func sellsOutsideWindow() async throws -> Bool {
         let isEarly = Bool.random()
-        try await schedule(isEarly ? SaleWindow(opensAt: Date() + 3_600) : SaleWindow(closesAt: Date() - 3_600))
+        try await schedule(opensIn: isEarly ? 3_600 : -2 * Self.day)
         let answer = try await OrderAnswer {
             try await service.reserve([Line(Self.nights[0])], for: Self.actor, key: "outside the window")
         }
-        try await schedule(SaleWindow(opensAt: Date() + 0.05))
+        try await schedule(opensIn: 0.05)
         return ![.refused(code: isEarly ? "item-not-open" : "item-closed"), .refused(code: "out-of-stock")].contains(
             answer)
     }
 
-    private func schedule(_ window: SaleWindow) async throws {
+    /// Puts the item on sale for a day.
+    private func schedule(opensIn delay: TimeInterval) async throws {
+        let window = SaleWindow(opensAt: Date() + delay, closesAt: Date() + delay + Self.day)
         let terms = ItemTerms(Self.item, limitPerBuyer: Self.limit, window: window)
         _ = try await patiently { try await service.inventory.set(terms: [terms], actor: Self.actor) }
     }

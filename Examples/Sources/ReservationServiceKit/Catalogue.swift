@@ -80,11 +80,10 @@ package struct Catalogue: Sendable {
     }
 
     /// The items that were imported into a store, or the demo's items if the store is not real.
-    ///
-    /// - Parameter strategies: Strategies by item id, which override the items' own.
-    init(stored: [ItemState], origin: Origin, strategies: [String: StrategyName]) {
+    init(stored: [ItemState], origin: Origin, settings: ServiceSettings) {
         let imported = stored.compactMap { Item(imported: $0.terms) }
-        let isDemo: Bool = imported.isEmpty && origin != .other
+        // Under --no-demo, the first stock of an empty store makes it real, so it never lists the demo's items.
+        let isDemo: Bool = imported.isEmpty && (origin == .demo || origin == .nobody && settings.stocksCatalogue)
         self.init(items: isDemo ? Self.demo.items : imported)
         self.isDemo = isDemo
         self.origin = origin
@@ -94,7 +93,7 @@ package struct Catalogue: Sendable {
             items[index].limit = state.terms.limitPerBuyer
             items[index].window = state.terms.window
         }
-        for (id, strategy) in strategies {
+        for (id, strategy) in settings.itemStrategies {
             if let index = indices[id] { items[index].strategy = strategy }
         }
     }

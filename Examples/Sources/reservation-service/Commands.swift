@@ -9,8 +9,9 @@ struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve", abstract: "Runs the HTTP service until you stop it with Ctrl-C or SIGTERM.",
         discussion: """
-            The service sells the stock that you have imported. If the store has no import, it sells demonstration \
-            stock. When you stop it, it first finishes the requests that are in progress.
+            The service sells the stock that you have imported. Buyers hold it, and your backend or the operator \
+            confirms. An empty store gets demonstration stock. When you stop the service, it first \
+            finishes the requests that are in progress.
 
             Set RESERVATION_BACKEND_TOKEN to let your own server act for its users and read the event feed.
 

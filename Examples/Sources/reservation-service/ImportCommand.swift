@@ -34,7 +34,8 @@ struct ImportCommand: AsyncParsableCommand {
 
             The columns section, row, position, rank and row_order describe the layout of a hall, and seat_id holds \
             the label of a seat that is already stored. The columns opens and closes say when the sale opens and \
-            closes.
+            closes. In a file from export --stock, sold keeps sold units from going on sale in another store, and \
+            closed closes a new item.
 
             The column capacity includes the units that are sold, and on_hand does not. The import sets these \
             numbers, and never adds to them. Stock that the file does not list stays unchanged. A file may have at \

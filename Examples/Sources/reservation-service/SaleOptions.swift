@@ -47,12 +47,13 @@ struct SaleOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The URL at which buyers pay. The page adds reservation=ID to its query. This option requires \
+            The URL at which buyers pay. The page adds reservation=ID to its query. This option implies \
             --backend-confirms.
             """,
             valueName: "url"))
     var checkoutUrl: String?
 
+    private var needsBackend: Bool { backendConfirms || checkoutUrl != nil }
     private var longest: Duration { maximumHold ?? ReservationLimits().maximumHold }
 
     func validate() throws {
@@ -65,11 +66,10 @@ struct SaleOptions: ParsableArguments {
         }
         // One lock can cover at most 128 names.
         guard (1...128).contains(cartLines) else { throw ValidationError("--cart-lines must be from 1 to 128") }
-        if backendConfirms, buyersConfirm {
-            throw ValidationError("--backend-confirms and --buyers-confirm contradict each other: remove one")
+        if needsBackend, buyersConfirm {
+            throw ValidationError("--buyers-confirm contradicts --backend-confirms and --checkout-url: remove one")
         }
         guard let checkoutUrl else { return }
-        guard backendConfirms else { throw ValidationError("--checkout-url needs --backend-confirms") }
         let parts = URLComponents(string: checkoutUrl)
         let isWeb = ["http", "https"].contains(parts?.scheme?.lowercased()) && parts?.host?.isEmpty == false
         // Every visitor of the page can read the URL, so it must not contain credentials.
@@ -87,17 +87,17 @@ struct SaleOptions: ParsableArguments {
         settings.limits.longestHold = maximumHold
         settings.limits.cartLines = cartLines
         settings.lateConfirmation = lateConfirmation == .rehold ? .rehold : .reject
-        if backendConfirms || buyersConfirm { settings.buyersConfirm = buyersConfirm }
+        if needsBackend || buyersConfirm { settings.buyersConfirm = buyersConfirm }
         settings.checkoutURL = checkoutUrl
         settings.backendToken = Console.environment("RESERVATION_BACKEND_TOKEN")
         if let token = settings.backendToken, token == settings.adminToken {
             throw Failure(
                 .usage, "RESERVATION_BACKEND_TOKEN is the same as the operator's token: use two different tokens")
         }
-        if backendConfirms, settings.backendToken == nil, settings.adminToken == nil {
+        if needsBackend, settings.backendToken == nil, settings.adminToken == nil {
             throw Failure(
                 .usage,
-                "--backend-confirms needs a backend or an operator who can confirm: set "
+                "--backend-confirms and --checkout-url need a backend or an operator who can confirm: set "
                     + "RESERVATION_BACKEND_TOKEN or RESERVATION_ADMIN_TOKEN")
         }
     }

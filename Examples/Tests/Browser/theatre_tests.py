@@ -23,7 +23,7 @@ def hall():
 
 
 class Theatre(BrowserCase):
-    arguments = ("--backend-confirms", "--checkout-url", "/checkout?shop=1")
+    arguments = ("--checkout-url", "/checkout?shop=1")
     stock = hall()
 
     def test_cart_shows_eight_seats_under_their_event_with_their_count(self):

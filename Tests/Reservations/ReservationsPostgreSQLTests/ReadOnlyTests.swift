@@ -9,7 +9,9 @@ struct ReadOnlyTests {
     @Test("The stock is read although the sweep before it fails")
     func reads() async throws {
         let (schema, url) = (freshSchema(), try await PostgreSQLTestCluster.shared.value.url)
-        try await withStore(url: url, { $0.schema = schema }) { primary in
+        try await withStore(url: url) {
+            $0.schema = schema
+        } _: { primary in
             try await stock(primary, 5)
             var configuration = PostgreSQLReservationStore.Configuration()
             configuration.schema = schema

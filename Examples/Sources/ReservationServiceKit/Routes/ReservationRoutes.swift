@@ -23,8 +23,8 @@ struct ReservationRoutes {
             }
         }
         router.post("/v1/reservations/{id}/confirm") { request, context in
-            try await requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
+            try await requireRightToConfirm(context)
             return try await one(request, context) { id, holder, key in
                 // Without a key, a second payment would look like a success.
                 if key == nil, try context.requireCaller().isBackend { throw Problem(.idempotencyKeyMissing) }
@@ -34,8 +34,8 @@ struct ReservationRoutes {
         }
         router.post("/v1/reservations/{id}/payment") { request, context in try await applyPayment(request, context) }
         router.post("/v1/reservations/{id}/return") { request, context in
-            try await requireRightToConfirm(context)
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
+            try await requireRightToConfirm(context)
             return try await one(request, context) { id, holder, key in
                 let key: String? = try await key?.text(for: .return(id, holder: holder), in: shop)
                 return try await shop.service.giveBack(id, for: holder, key: key)

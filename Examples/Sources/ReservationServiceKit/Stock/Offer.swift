@@ -26,7 +26,7 @@ final class Offer: Sendable {
         // Create the strategies only once, because they keep track of whose turn it is.
         let strategies = Dictionary(
             uniqueKeysWithValues: StrategyName.allCases.map { ($0, Self.strategy($0, settings, locks, line)) })
-        let catalogue = Catalogue(stored: [], origin: .nobody, strategies: settings.itemStrategies)
+        let catalogue = Catalogue(stored: [], origin: .nobody, settings: settings)
         var configuration = settings.reservations
         configuration.observer = observer
         if let strategy = strategies[settings.strategy] { configuration.strategy = strategy }
@@ -58,7 +58,7 @@ final class Offer: Sendable {
         guard stored != known || origin != self.catalogue.origin else {
             return state.withLock { if $0.readAt <= readAt, $0.stored == known { $0.termsVersion = version } }
         }
-        let catalogue = Catalogue(stored: stored, origin: origin, strategies: settings.itemStrategies)
+        let catalogue = Catalogue(stored: stored, origin: origin, settings: settings)
         let next = State(
             stored: stored, termsVersion: version, readAt: readAt, catalogue: catalogue,
             documents: CatalogueDocuments(catalogue, settings: settings),

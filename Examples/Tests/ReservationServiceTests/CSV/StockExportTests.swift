@@ -44,4 +44,15 @@ struct StockExportTests {
         try await other.buy(5, of: "cap")
         #expect(try await other.service.inventory.totals(of: ["cap"]).map(\.sold) == [5])
     }
+
+    @Test("The demonstration's stock under the same id does not hide the sales, nor lend a program's item its name")
+    func besideDemo() async throws {
+        let (program, copy) = (try await TestShop(), try await TestShop())
+        try await program.service.restock(.counted("poster"), by: 5, actor: "program", key: "k")
+        try await program.buy(2, of: "poster")
+        let export = try await program.exportedStock()
+        #expect(export.contains("poster,,,,5,,,2,"))
+        try await Catalogue.demo.stock(copy.service)
+        #expect(try await copy.causes(export)[0].hasPrefix("row 2, column sold"))
+    }
 }

@@ -41,7 +41,7 @@ struct StockFileTests {
         let bytes = { (text: String) in
             Array(text.data(using: isBigEndian ? .utf16BigEndian : .utf16LittleEndian) ?? Data())
         }
-        #expect(try StockFile(bytes("\u{FEFF}" + Self.clean)).levels == Self.levels)
+        #expect(try StockFile(bytes("\u{FEFF}" + Self.clean), encoding: "CP1252").levels == Self.levels)
         #expect(try StockFile(bytes(Self.clean), encoding: isBigEndian ? "UTF-16BE" : "UTF-16LE").levels == Self.levels)
         #expect(try await causes(bytes("\u{FEFF}" + Self.clean).dropLast())[0].contains("not valid UTF-16"))
         // These bytes are also valid UTF-8.

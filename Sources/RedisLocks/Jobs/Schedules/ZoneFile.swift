@@ -12,6 +12,7 @@
 public struct ZoneFile: Sendable {
     /// Why a zone cannot be used, and what to do. It completes a sentence that ends in "the time zone NAME, ".
     public struct Failure: Error {
+        /// The end of that sentence, without a full stop.
         public let reason: String
     }
 
@@ -24,10 +25,12 @@ public struct ZoneFile: Sendable {
     /// Applies from the last transition on.
     private let rule: ZoneRule?
 
+    /// The folder of the system's zone files.
     public static var systemFolder: String {
         ProcessInfo.processInfo.environment["TZDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
     }
 
+    /// Reads the file of a zone such as `Europe/Berlin`.
     public init(named name: String, in folder: String = systemFolder) throws(Failure) {
         let advice: String = #"write a name such as "Europe/Berlin" or "UTC", with its capitals"#
         guard name.utf8.count <= 255, name.wholeMatch(of: #/[A-Za-z0-9_+\-]+(/[A-Za-z0-9_+\-]+)*/#) != nil else {
@@ -67,6 +70,7 @@ public struct ZoneFile: Sendable {
         transitions = zip(block.times, block.types).map { ($0, block.offsets[$1]) }
     }
 
+    /// The seconds by which the zone is ahead of UTC at an instant.
     public func offset(at time: Int64) -> Int64 {
         if let rule, time >= transitions.last?.time ?? .min { return rule.offset(at: time) }
         return transitions.last { $0.time <= time }?.offset ?? firstOffset

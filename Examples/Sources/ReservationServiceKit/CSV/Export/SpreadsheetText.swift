@@ -30,7 +30,10 @@ package enum SpreadsheetText {
         return candidates.first { protecting($0) == cell } ?? cell
     }
 
-    private static func isMonth(_ word: Substring) -> Bool { word.count >= 3 && months.contains { $0.hasPrefix(word) } }
+    /// The number of the month with this lower-case English name, or with a prefix of at least three letters.
+    static func month(named word: Substring) -> Int? {
+        word.count < 3 ? nil : months.firstIndex { $0.hasPrefix(word) }.map { $0 + 1 }
+    }
 
     private static func isAtRisk(_ text: String) -> Bool {
         let folded = CellText.folded(text)
@@ -39,7 +42,7 @@ package enum SpreadsheetText {
         // Spreadsheets show and save such short integers unchanged.
         if CellText.isDigits(text), text.count <= 11, first != "0" { return false }
         let words = folded.split { !$0.isLetter }
-        let beginsDate = { (word: Substring) in isMonth(word) || word == "오전" || word == "오후" }
+        let beginsDate = { (word: Substring) in month(named: word) != nil || word == "오전" || word == "오후" }
         if first.isLetter, !(words.first.map(beginsDate) ?? false) || !folded.contains(where: \.isNumber) {
             return false
         }

@@ -55,9 +55,9 @@ package struct StockExport {
             }
             result.written += 1
             let isClosed: Bool = stored.states[id]?.isClosed ?? false
-            text += rows(
-                of: buckets, item: ItemState(terms: Self.completed(terms), isClosed: isClosed), layout: layouts[id],
-                columns: columns)
+            let isDemo: Bool = try await !stored.demoBuckets(of: id).isEmpty
+            let item = ItemState(terms: isDemo ? Self.completed(terms) : terms, isClosed: isClosed)
+            text += rows(of: buckets, item: item, layout: layouts[id], columns: columns)
             guard text.utf8.count > 65_536 else { continue }
             try await output(text)
             text = ""
@@ -79,7 +79,7 @@ package struct StockExport {
 
     /// Adds the names and strategies of the demo's items, which are not in the store.
     private static func completed(_ terms: ItemTerms) -> ItemTerms {
-        guard terms.kind == nil, let demo = Catalogue.demo.item(terms.item) else { return terms }
+        guard let demo = Catalogue.demo.item(terms.item) else { return terms }
         var terms = terms
         terms[.name] = demo.english
         terms[.strategy] = demo.strategy?.rawValue

@@ -144,13 +144,19 @@ struct ItemUpdate {
         layout.check(refusal: &refusal)
         for row in item.rows {
             if let sentence = shortfall(of: row) { refusal.add(row: row.number, .capacity, sentence) }
-            guard let sold = row.sold, stored[row.bucket] == nil else { continue }
+            guard let sold = row.sold, lacksSales(of: row.bucket) else { continue }
             refusal.add(
                 row: row.number, .sold,
-                "\(row.bucket) has \(CellText.quoted(sold)) sold, but is not in this store, so those units would go on sale "
+                "\(row.bucket) has \(CellText.quoted(sold)) sold, but this store does not know those sales, so those units would go on sale "
                     + "again: to move a shop, restore a backup. To use the file as a template for new stock, pass --column sold="
             )
         }
+    }
+
+    /// A new store may already have the bucket, because `serve` has added the demonstration's stock.
+    private func lacksSales(of bucket: Bucket) -> Bool {
+        guard let state = stored[bucket] else { return true }
+        return demoBuckets.contains(bucket) && state.sold == 0
     }
 
     private func shortfall(of row: StockRow) -> String? {

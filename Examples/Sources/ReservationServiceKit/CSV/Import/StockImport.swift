@@ -134,7 +134,11 @@ package struct StockImport {
 
     private func apply(_ plan: ImportPlan, dryRun: Bool) async throws(ReservationError) -> StocktakeResult {
         let inventory = service.inventory
-        if !dryRun { try await close(plan.closing) }
+        if !dryRun, !plan.closing.isEmpty {
+            // Closing is not part of the transaction, so find out first whether that would be refused.
+            _ = try await apply(plan, dryRun: true)
+            try await close(plan.closing)
+        }
         guard !plan.counts.isEmpty else {
             let changes = try await inventory.set(plan.levels, terms: plan.terms, actor: "import", dryRun: dryRun)
             return StocktakeResult(isRepetition: false, changes: changes, available: [])

@@ -16,7 +16,7 @@ import RedisLocks
 /// Pass ``locks`` to the code that you want to test, and use ``nodes`` to inject faults.
 ///
 /// Time passes only during calls such as ``advance(by:)`` and ``loseLease(_:as:)``, and never between two lines of your
-/// test. `docs/reference/testing.md#time` explains which work the clock waits for before it advances.
+/// test. `docs/start/testing.md#time` explains which work the clock waits for before it advances.
 public final class LockTestBed: Sendable {
     /// The client to pass to the code under test. Only its clock and its servers are simulated.
     public let locks: RedisLocks

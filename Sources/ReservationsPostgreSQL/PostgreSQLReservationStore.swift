@@ -280,7 +280,7 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
     /// Returns one SQL statement that creates the schema or brings it up to date, for a migration tool of your own.
     ///
     /// The statement is idempotent, and has the same result as ``migrate()``. See
-    /// `docs/reference/own-database.md#your-own-migrations`.
+    /// `docs/reservations/own-database.md#your-own-migrations`.
     ///
     /// - Parameter schema: the name of the schema, as in ``Configuration/schema``.
     /// - Returns: the text of the statement.

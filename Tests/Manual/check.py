@@ -16,7 +16,7 @@ FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 EXCERPT = re.compile(r"// (Examples/\S+)\n")
 WARNING = re.compile(r":\d+:\d+: warning: ")
 # The project does not depend on Vapor, so these blocks cannot be type-checked.
-ONLY_PARSED = Path("docs/reference/vapor.md")
+ONLY_PARSED = Path("docs/start/vapor.md")
 SKIPPED = re.compile(r"^\.build|^\.git$|^node_modules$")
 
 

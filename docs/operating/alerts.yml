@@ -76,7 +76,7 @@ groups:
           summary: "A run of the job {{ or $labels.exported_service $labels.service }} has not succeeded."
           description: >-
             The log names the occurrence, and what has happened. To repeat its work, or to end this alert without it, see
-            docs/reference/jobs-in-detail.md#repeating-a-run-that-failed.
+            docs/locks/jobs.md#repeating-a-run-that-failed.
 
       - alert: RedisLocksServiceFailing
         expr: sum by (cluster, namespace, job, service, exported_service) (rate(redis_locks_service_failures_total[5m])) > 0
@@ -145,7 +145,7 @@ groups:
           summary: "The consumer {{ $labels.consumer }} stands still."
           description: >-
             The log names the event and the process that holds the consumer's lock. See
-            docs/reference/orders.md#a-stalled-consumer.
+            docs/reservations/events.md#a-stalled-consumer.
 
       # The lag also grows while a consumer works off a burst, so this threshold is high.
       - alert: ReservationsConsumerBehind

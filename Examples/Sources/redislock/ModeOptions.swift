@@ -159,7 +159,7 @@ private func period(_ text: String) throws -> Duration {
     guard !text.lowercased().contains("mo"), !text.contains(#/M(?![A-Za-z])/#) else {
         throw ValidationError(
             "months are not supported, and minutes are written with a lowercase m; for a monthly job, use "
-                + "--occurrence (see `docs/reference/redislock.md#a-monthly-job`)")
+                + "--occurrence (see `docs/programs/redislock.md#a-monthly-job`)")
     }
     return try duration(text)
 }

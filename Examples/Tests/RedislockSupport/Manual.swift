@@ -10,7 +10,7 @@ package enum Manual {
     }
 
     /// Returns the only code block that contains `words`.
-    package static func recipe(with words: String, in name: String = "reference/redislock.md") throws -> String {
+    package static func recipe(with words: String, in name: String = "programs/redislock.md") throws -> String {
         let blocks = try page(name).components(separatedBy: "```").enumerated().filter { !$0.offset.isMultiple(of: 2) }
         let found = blocks.map(\.element).filter { $0.contains(words) }
         try #require(found.count == 1, "\(found.count) recipes of \(name) have \(words)")

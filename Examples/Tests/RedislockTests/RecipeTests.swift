@@ -15,7 +15,7 @@ struct RecipeTests {
     func oneVersion(_ subcommand: String) async throws {
         let help = try await Tool.run(.path(Tool.path), [subcommand, "--help"].filter { !$0.isEmpty }).output
         let examples = commands(in: help).filter { $0.contains(#/redislock (run|acquire|release|forget) --key/#) }
-        let manual = commands(in: try Manual.page("reference/redislock.md"))
+        let manual = commands(in: try Manual.page("programs/redislock.md"))
         #expect(!examples.isEmpty && examples.allSatisfy(manual.contains), "\(examples)")
     }
 

@@ -32,7 +32,7 @@ extension RedisLocks {
         ///
         /// **Set the same value in all processes.** It determines how long a node that may have lost data grants no
         /// locks (see ``restartGuard-swift.property`` and ``failoverGuard-swift.property``). Lower it to shorten that
-        /// time. By default, a single server's pause depends on the ``ttl`` instead. Before you raise it, read `docs/reference/locks-in-detail.md#long-steps`.
+        /// time. By default, a single server's pause depends on the ``ttl`` instead. Before you raise it, read `docs/locks/locks.md#long-steps`.
         public var maximumTTL: Duration = .seconds(60)
 
         /// The text with which all keys and channels of this client begin, for a shared or sharded server.
@@ -43,7 +43,7 @@ extension RedisLocks {
         /// ```
         ///
         /// The default is empty. You pass and receive names without the prefix. Each prefix has its own locks, fencing
-        /// tokens and guard records, so read `docs/operating/upgrading.md#adopting-a-key-prefix` before you change it.
+        /// tokens and guard records, so read `docs/operating/redis.md#adopting-a-key-prefix` before you change it.
         /// On one server, no prefix should begin with another, because the two could then name the same lock.
         ///
         /// A prefix with a hash tag, such as `shop:{locks}:`, puts all keys into one slot, as a sharded database behind
@@ -213,7 +213,7 @@ extension RedisLocks {
         ///
         /// Raising tokens cannot be undone, and it also affects other names. The client therefore treats a fence beyond
         /// this limit as corrupt data. It logs an error and leaves the tokens unchanged, so that row keeps refusing
-        /// writes. See `docs/fencing.md`.
+        /// writes. See `docs/locks/fencing.md`.
         public var maximumTokenLead: Duration = .seconds(7 * 86_400)
 
         /// How many tasks may wait for locks through this client at the same time.
@@ -229,14 +229,14 @@ extension RedisLocks {
         ///
         /// Set it to `false` if this client should compete for every release instead. It then neither leaves nor
         /// respects claims, which favours processes near the server, and is expensive in a crowd.
-        /// See `docs/reference/waiting.md#claims`.
+        /// See `docs/locks/locks.md#claims`.
         public var usesClaims: Bool = true
 
         /// The limits for passing a released lease to the next waiting task of this process, without a request to
         /// Redis.
         ///
         /// By default, the client passes a lease on up to 31 times in a row, and for up to 100 ms. Lower the limits to
-        /// give other processes their turn sooner. See `docs/reference/waiting.md#hand-off`.
+        /// give other processes their turn sooner. See `docs/locks/locks.md#hand-off`.
         public var handOff = HandOff()
 
         /// The limits on passing a lease from task to task within a process, which let other processes get their turn.
@@ -279,7 +279,7 @@ extension RedisLocks {
         /// Whether plain locks that tasks acquire or release at the same moment share one script call.
         ///
         /// The default is `true`, which saves the server work under load. No request waits for a batch to fill, and the
-        /// client never sends batches to a Cluster. See `docs/reference/locks-in-detail.md#many-locks-at-once`.
+        /// client never sends batches to a Cluster. See `docs/locks/locks.md#many-locks-at-once`.
         ///
         /// **Set this to `false` behind a proxy that shards keys.** Before the client sends batches on a connection, it
         /// checks that one server has all keys, but that check cannot detect every such proxy. See

@@ -42,7 +42,7 @@ public struct Lease: Sendable {
     ///
     /// If the lease was handed off inside the process (``RedisLocks/Configuration/handOff-swift.property``), its token
     /// is still unique. But it can be smaller than the token of another process to which Redis has wrongly granted the
-    /// lock in the meantime. See `docs/reference/waiting.md#hand-off`.
+    /// lock in the meantime. See `docs/locks/locks.md#hand-off`.
     public var fencingToken: Int64 { state.token }
 
     /// The instant at which the lease is lost unless it is renewed first.
@@ -162,7 +162,7 @@ public struct Lease: Sendable {
     /// ```
     ///
     /// `withFence` does this for you. Call the method while you still hold the lease. The lease keeps its token, so you
-    /// must then acquire the lock again. See `docs/fencing.md#when-the-store-refuses-a-valid-lease`.
+    /// must then acquire the lock again. See `docs/locks/fencing.md#when-the-store-refuses-a-valid-lease`.
     ///
     /// Nothing changes if the lease has ended, or if the servers' clocks have already passed the fence. If the fence is
     /// more than ``RedisLocks/Configuration/maximumTokenLead`` ahead of those clocks, the method only logs an error.
@@ -207,7 +207,7 @@ public struct Lease: Sendable {
     /// ```
     ///
     /// Stop your work under the lease before you detach it. Nobody renews a detached lock, so you must resume it within
-    /// the time that was ``remaining``. See `docs/reference/locks-in-detail.md#long-steps` if you need more time.
+    /// the time that was ``remaining``. See `docs/locks/locks.md#long-steps` if you need more time.
     ///
     /// This method sends nothing to the servers. Under Redlock, prefer ``detach(wait:)``, which first writes the lease
     /// to the nodes that lack it.

@@ -10,7 +10,7 @@
 /// arrival, so no request in the queue overtakes the first waiter. Under Redlock, that order is approximate.
 ///
 /// At most 10,000 requests can wait for one name, and any further request gets ``LockError/Code/overloaded``. See
-/// `docs/reference/modes.md` for the other limits.
+/// `docs/locks/modes.md` for the other limits.
 public struct LockMode: Sendable, Hashable {
     let kind: LeaseKind
 

@@ -124,7 +124,7 @@ public struct LockNodes: Sendable, Hashable {
     /// ``RedisLocks/initializeNodes(force:)`` when you set them up.
     ///
     /// This is the Redlock algorithm from "Distributed Locks with Redis" in the Redis documentation, extended with
-    /// fencing tokens. `docs/reference/design.md` describes what this library adds.
+    /// fencing tokens. `docs/internals/design.md` describes what this library adds.
     ///
     /// - Parameter urls: the URLs of 2 to 9 different servers. ``RedisLocks/init(_:configuration:logger:)`` refuses any
     ///   other list.

@@ -75,7 +75,7 @@ extension RedisLocks {
     /// this method behaves like ``withLock(_:as:ttl:wait:release:onPosition:isolation:_:)``.
     ///
     /// The method takes all names or none, and holds no name while it waits for another. Two callers therefore cannot
-    /// deadlock, unless their bodies ask for more locks. See `docs/reference/waiting.md#several-names`.
+    /// deadlock, unless their bodies ask for more locks. See `docs/locks/locks.md#several-names`.
     ///
     /// - Parameters:
     ///   - names: the names to lock together. Pass at least one, and at most ``Configuration/maximumNamesPerLock``.

@@ -131,7 +131,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// The method takes no lock. It therefore does not check that your Redis user may run scripts or use your keys,
     /// that the server has free memory and accepts writes, or that a pause or a quarantine is over. For a readiness
-    /// probe, take a lock as `docs/deploying.md#readiness` shows.
+    /// probe, take a lock as `docs/start/deploying.md#readiness` shows.
     ///
     /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable.
     ///
@@ -158,7 +158,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// A group stops its services in reverse order. List the client before the services that use it, so that their
     /// bodies can finish without being cancelled. The group waits for those services, so wrap long work in
-    /// `cancelWhenGracefulShutdown`, and catch its error as `docs/deploying.md#stopping` shows.
+    /// `cancelWhenGracefulShutdown`, and catch its error as `docs/start/deploying.md#stopping` shows.
     ///
     /// - Throws: ``LockError/Code/misconfigured`` if the servers' settings or your credentials cannot work. The client is
     ///   then shut down, and later calls throw ``LockError/Code/closed`` with this error in their message.

@@ -9,7 +9,7 @@
 /// that lives in memory, in a file, or behind an interface that receives a token. It does no locking of its own, so
 /// admit the token and write the data in one atomic step.
 ///
-/// For a database table, use a column instead, and compare it in the statement that writes. See `docs/fencing.md`.
+/// For a database table, use a column instead, and compare it in the statement that writes. See `docs/locks/fencing.md`.
 public struct Fence: Hashable, Sendable, Codable {
     /// The greatest fencing token that the fence has admitted. It is 0 for a new fence, unless you pass another value.
     public private(set) var seen: Int64

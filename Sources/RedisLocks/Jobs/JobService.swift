@@ -21,10 +21,10 @@ extension RedisLocks {
     /// end the service.
     ///
     /// If an occurrence does not succeed, some process logs an error, at the latest when the next run starts. See
-    /// `docs/leaders-and-jobs.md#when-a-run-is-lost`.
+    /// `docs/locks/jobs.md#when-a-run-is-lost`.
     ///
     /// An occurrence does not start while it is more than 5 s ahead of the server's clock. After a change of the
-    /// schedule, see `docs/leaders-and-jobs.md#changing-a-schedule`.
+    /// schedule, see `docs/locks/jobs.md#changing-a-schedule`.
     ///
     /// - Parameters:
     ///   - name: the name of the job's lock and of its record. Give each schedule its own name.

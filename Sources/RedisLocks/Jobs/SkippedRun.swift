@@ -119,7 +119,7 @@ struct SkippedRun {
     private var adviceAfterLaterRun: String {
         guard isNamedByCaller else { return "\(Self.separateNames) Otherwise, compare your machines' clocks." }
         return
-            "No occurrence can run after a later one, but docs/reference/jobs-in-detail.md#repeating-a-run-that-failed "
+            "No occurrence can run after a later one, but docs/locks/jobs.md#repeating-a-run-that-failed "
             + "shows how to make up for it. If this was no repetition, check that no other schedule has this name, and "
             + "compare your machines' clocks."
     }

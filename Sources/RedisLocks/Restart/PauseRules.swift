@@ -1,4 +1,4 @@
-/// Decides whether a server process must pause, and for how long. `docs/reference/design.md` says why that is
+/// Decides whether a server process must pause, and for how long. `docs/internals/design.md` says why that is
 /// enough. Times are in ms on the server's clock.
 package struct PauseRules: Sendable {
     /// What a client knows when it reaches a process.

@@ -73,7 +73,7 @@ public struct FleetSettings: Sendable {
         throw LockError(
             .misconfigured,
             "\(LockName.quoted(value)) has the form of a value with a comment. Move the comment to a line of its own. If "
-                + "processes already run with this very prefix, read docs/operating/upgrading.md#adopting-a-key-prefix first."
+                + "processes already run with this very prefix, read docs/operating/redis.md#adopting-a-key-prefix first."
         )
     }
 

@@ -9,7 +9,7 @@ extension RedisLocks {
     /// try await locks.connect()
     /// ```
     ///
-    /// See `docs/deploying.md#settings-from-the-environment`.
+    /// See `docs/start/deploying.md#settings-from-the-environment`.
     public struct Settings: Sendable {
         /// The servers. Several URLs mean Redlock.
         public let nodes: LockNodes

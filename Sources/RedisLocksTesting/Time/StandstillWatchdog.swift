@@ -78,6 +78,6 @@ package final class StandstillWatchdog: WaitObserver, @unchecked Sendable {
         output(
             "LockTestBed: a call for the lock \"\(oldest.name.string)\" has waited for \(patience) of real time, and the "
                 + "test bed's clock has not moved. If the call needs time to pass, wrap it in `advanceUntilDone`. Outside "
-                + "tests, use a Redis server. See docs/reference/testing.md#time.\n")
+                + "tests, use a Redis server. See docs/start/testing.md#time.\n")
     }
 }

@@ -22,7 +22,7 @@ extension EventFeed {
     /// Moves a consumer's bookmark, to skip events or to handle them again.
     ///
     /// The leader follows within a few seconds, and cancels a handler that is running. See
-    /// `docs/reference/orders.md#a-stalled-consumer`.
+    /// `docs/reservations/events.md#a-stalled-consumer`.
     ///
     /// - Parameters:
     ///   - name: the consumer's name.

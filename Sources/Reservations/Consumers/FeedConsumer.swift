@@ -19,7 +19,7 @@ extension EventFeed {
     /// If the handler throws, the service logs the event and repeats it, with pauses that grow to 30 s. Later events wait
     /// for it, so catch errors that will not go away. After 15 s of errors of the handler or the store, another process gets
     /// its turn. If the bookmark stands still for 30 s before an event, every process warns. See
-    /// `docs/reference/orders.md#a-stalled-consumer`.
+    /// `docs/reservations/events.md#a-stalled-consumer`.
     ///
     /// - Parameters:
     ///   - name: the name of the bookmark, and of the lock for which the processes compete. Stores that share Redis

@@ -23,7 +23,7 @@ import ServiceLifecycle
 ///
 /// This is the simplest implementation of ``ReservationStore``. Each method runs under one lock, which makes it a
 /// transaction. Nothing is written to disk, so the data is lost when the process exits. Use ``inject(_:times:)`` to
-/// simulate failures; see `docs/reference/testing.md#reservations`.
+/// simulate failures; see `docs/start/testing.md#reservations`.
 public final class InMemoryReservationStore: ReservationStore, ClockedStore, DatedStore, Service {
     /// A failure that a test can inject into the store.
     ///
@@ -92,7 +92,7 @@ public final class InMemoryReservationStore: ReservationStore, ClockedStore, Dat
     /// Creates an empty store that runs in the virtual time of a `LockTestBed`, as do its services and their consumers.
     ///
     /// Holds then expire, and calls retry or time out, only while your test advances the clock. See
-    /// `docs/reference/testing.md#reservations-in-virtual-time`.
+    /// `docs/start/testing.md#reservations-in-virtual-time`.
     ///
     /// - Parameter locks: A client of the test bed, such as `bed.locks`. Any other client has the real time.
     public init(clockOf locks: RedisLocks) {

@@ -29,7 +29,7 @@ import ServiceLifecycle
 /// lease. If an owner dies, another process takes over within ``Configuration/ownerTTL``, and continues after the last
 /// committed batch.
 ///
-/// See `docs/reference/waiting-lines.md` for the guarantees and costs.
+/// See `docs/reservations/waiting-lines.md` for the guarantees and costs.
 public final class WaitingLine: Service, Sendable {
     let store: any QueueingReservationStore
     let queue: any ReservationQueue

@@ -24,7 +24,7 @@ extension ReservationService {
             /// refuse it, too.
             ///
             /// A later attempt may still succeed, so refund only by the verdict of
-            /// ``ReservationService/applyPayment(_:to:for:)``. See `docs/reservations.md#payments`.
+            /// ``ReservationService/applyPayment(_:to:for:)``. See `docs/reservations/payments.md#payments`.
             case rehold
         }
 

@@ -330,7 +330,7 @@ public final class ReservationService: Service, Sendable {
     /// Call it for each message from your payment provider, and for each hold that the payment covers. You can repeat it
     /// at any time. A refusal is final: no process can then sell this hold for this payment, even with `confirm`.
     /// If the hold was changed, the verdict is that of its last successor, which this call never sells.
-    /// The store must conform to ``PaymentStore``. See `docs/reservations.md#payments`.
+    /// The store must conform to ``PaymentStore``. See `docs/reservations/payments.md#payments`.
     ///
     /// - Parameters:
     ///   - payment: the payment's id, which becomes the sale's ``Reservation/reference``.
@@ -651,7 +651,7 @@ public final class ReservationService: Service, Sendable {
     /// The stock counters, the feed and the audit stay intact. References and the reasons that operators gave are not
     /// changed, so keep personal data out of them. If the same id buys again, it starts with fresh limits and
     /// idempotency keys. You can safely repeat the call, which then finds no reservations. See
-    /// `docs/reference/orders.md#erasing-a-buyer` for the traces that remain.
+    /// `docs/reservations/orders.md#erasing-a-buyer` for the traces that remain.
     ///
     /// The store must conform to ``OrderStore``. On PostgreSQL, the call needs the rights of the tables' owner.
     /// ``Configuration/timeout`` does not apply to it.

@@ -5,7 +5,7 @@
 ///
 /// No strategy can oversell, and different strategies can work on the same buckets at the same time, because the store
 /// makes the final decision. Strategies differ in their cost and in the order in which they serve requests; see
-/// `docs/reference/reservations-in-detail.md#strategies`.
+/// `docs/reservations/strategies.md#strategies`.
 ///
 /// A strategy of your own receives each claim separately, in the caller's task, without group commit.
 public protocol ReservationStrategy: Sendable {

@@ -11,7 +11,7 @@ import RedisLocks
 ///
 /// No strategy can oversell, and different strategies can work on the same buckets at the same time. The default,
 /// ``Strategy/atomic``, needs only the database. For a comparison, see
-/// `docs/reference/reservations-in-detail.md#strategies`. To write a strategy of your own, conform to
+/// `docs/reservations/strategies.md#strategies`. To write a strategy of your own, conform to
 /// ``ReservationStrategy``.
 public struct Strategy: Sendable {
     enum Implementation {
@@ -165,7 +165,7 @@ extension Strategy {
     /// Creates a strategy that queues requests in a waiting line and decides them in order of arrival.
     ///
     /// Choose this strategy if buyers must be served in order and should see their position. See
-    /// `docs/reference/waiting-lines.md`.
+    /// `docs/reservations/waiting-lines.md`.
     ///
     /// - Parameter line: The ``WaitingLine`` for the requests. It must use the same store as the service, and you must
     ///   run it alongside the service.

@@ -1,4 +1,4 @@
--- The functions that applications call in their own transactions: see docs/reference/own-database.md. Only the last three are public.
+-- The functions that applications call in their own transactions: see docs/reservations/own-database.md. Only the last three are public.
 -- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
 -- `ReservationID.replacement`: the id under which an expired hold is sold late.

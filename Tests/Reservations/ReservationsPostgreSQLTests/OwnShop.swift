@@ -40,7 +40,7 @@ struct OwnShop: Sendable {
     /// The SQL block in the manual that contains these words.
     static func recipe(_ words: String, in schema: String) throws -> String {
         let page = try readText(
-            URL(filePath: #filePath).deletingLastPathComponent().path + "/../../../docs/reference/own-database.md")
+            URL(filePath: #filePath).deletingLastPathComponent().path + "/../../../docs/reservations/own-database.md")
         let blocks = page.components(separatedBy: "```sql\n").dropFirst().map { $0.components(separatedBy: "```")[0] }
         return try #require(blocks.first { $0.contains(words) }).replacing(
             #/([ ,])reservations\b/#.wordBoundaryKind(.simple)

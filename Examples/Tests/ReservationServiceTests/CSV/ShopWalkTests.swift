@@ -23,7 +23,7 @@ struct ShopWalkTests {
     @Test("The manual's commands lead from a stock file to a paid order that appears in the backend's feed")
     func walkThrough() async throws {
         let root = (0..<5).reduce(URL(fileURLWithPath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-        let page = try String(contentsOf: root.appendingPathComponent("docs/reference/shop.md"), encoding: .utf8)
+        let page = try String(contentsOf: root.appendingPathComponent("docs/programs/service.md"), encoding: .utf8)
         let blocks = { (tag: String) in
             page.components(separatedBy: "```").filter { $0.hasPrefix(tag) }.map { $0.dropFirst(tag.count) }
         }

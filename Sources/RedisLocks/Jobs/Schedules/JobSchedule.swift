@@ -44,7 +44,7 @@ extension RedisLocks {
         /// The line has five fields, which are the minute, hour, day of month, month and day of week, or it is a
         /// shorthand such as `@daily`. If the minute or the hour begins with `*`, the job follows the clock: it does
         /// not run at a time that is skipped, and runs twice at a time that is repeated. See
-        /// `docs/reference/jobs-in-detail.md#cron-lines`.
+        /// `docs/locks/jobs.md#cron-lines`.
         public static func cron(_ line: String, in zone: String) -> JobSchedule {
             JobSchedule(kind: .cron(line, zone: zone))
         }

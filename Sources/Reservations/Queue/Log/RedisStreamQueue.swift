@@ -19,7 +19,7 @@ import ServiceLifecycle
 /// (`maxmemory-policy noeviction`), and the queue logs a warning if it may.
 ///
 /// The queue uses no consumer groups, because the store keeps each partition's position together with the decisions.
-/// Streams are trimmed by position (`XTRIM MINID`), never by length. See `docs/reference/waiting-lines.md` for the
+/// Streams are trimmed by position (`XTRIM MINID`), never by length. See `docs/reservations/waiting-lines.md` for the
 /// rights that the Redis user needs.
 public final class RedisStreamQueue: ReservationQueue, Service {
     /// The key prefix, timeout and credentials that the queue uses with its server.

@@ -5,7 +5,7 @@ import ServiceLifecycle
 enum GuideRecipes: RecipeContext {
     static let all: [Recipe] = [
         Recipe("first locks", waits: .briefly) {
-            // begin: docs/locks.md
+            // begin: docs/locks/locks.md
             try await locks.withLock("seat:A12", ttl: .seconds(10), wait: .seconds(2)) { lease in
                 try await save(fence: lease.fencingToken)
             }
@@ -19,14 +19,14 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("acquire", waits: .briefly) {
-            // begin: docs/locks.md
+            // begin: docs/locks/locks.md
             let lease = try await locks.acquire("seat:A12", ttl: .seconds(10), wait: .seconds(2))
             try await save(fence: lease.fencingToken)
             try await lease.release()
             // end
         },
         Recipe("stopping early") {
-            // begin: docs/reference/locks-in-detail.md
+            // begin: docs/locks/locks.md
             struct StoppedEarly: Error {}
 
             try await locks.withLock("import") { lease in
@@ -44,7 +44,7 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("retry loop") {
-            // begin: docs/locks.md
+            // begin: docs/locks/locks.md
             for attempt in 1...3 {
                 do {
                     try await locks.withLock("seat:A12") { lease in try await save(fence: lease.fencingToken) }
@@ -57,7 +57,7 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("detached lock") {
-            // begin: docs/reference/locks-in-detail.md
+            // begin: docs/locks/locks.md
             let handle = try await locks.acquire("order:7", ttl: .seconds(30)).detach(wait: .seconds(2))
 
             try await locks.withLock("order:7", resuming: handle, wait: .seconds(30)) { lease in
@@ -66,7 +66,7 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("fenced write") {
-            // begin: docs/fencing.md
+            // begin: docs/locks/fencing.md
             try await locks.withLock("account:7") { lease in
                 let changed = try await accounts.withdraw(5, from: 7, fence: lease.fencingToken)
                 if changed == 1 { return }
@@ -76,7 +76,7 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("withFence", fence: .writes) {
-            // begin: docs/fencing.md
+            // begin: docs/locks/fencing.md
             try await locks.withFence("account:7", attempts: 3) { token in
                 let changed = try await accounts.withdraw(5, from: 7, fence: token)
                 if changed == 1 { return }
@@ -86,14 +86,14 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("transfer", fence: .writes) {
-            // begin: docs/fencing.md
+            // begin: docs/locks/fencing.md
             try await locks.withFence(["account:7", "account:8"], attempts: 3) { token in
                 try await accounts.transfer(5, from: 7, to: 8, fence: token)
             }
             // end
         },
         Recipe("fair lock") {
-            // begin: docs/reference/modes.md
+            // begin: docs/locks/modes.md
             try await locks.withLock("printer", as: .fair, onPosition: { print("Number \($0) in the queue") }) {
                 lease in
                 try await save(fence: lease.fencingToken)
@@ -101,18 +101,18 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("reader and writer") {
-            // begin: docs/reference/modes.md
+            // begin: docs/locks/modes.md
             try await locks.withLock("doc:7", as: .shared) { lease in show(lease.fencingToken) }
             try await locks.withLock("doc:7") { lease in try await save(fence: lease.fencingToken) }
             // end
         },
         Recipe("semaphore", writes: 0) {
-            // begin: docs/reference/modes.md
+            // begin: docs/locks/modes.md
             try await locks.withLock("gpu", as: .permits(2, of: 8)) { lease in try lease.checkValid() }
             // end
         },
         Recipe("leader service", fence: .writes, isEndless: true) {
-            // begin: docs/leaders-and-jobs.md
+            // begin: docs/locks/modes.md
             let indexer = try locks.leaderService("indexer", metadata: "10.0.0.7:8080") { lease in
                 while !Task.isShuttingDownGracefully {
                     try await save(fence: lease.fencingToken)
@@ -123,13 +123,13 @@ enum GuideRecipes: RecipeContext {
             // end
         },
         Recipe("lock as a value") {
-            // begin: docs/locks.md
+            // begin: docs/locks/locks.md
             let importLock = locks.lock("import", ttl: .seconds(30), maximumHold: .seconds(6 * 3600))
             try await importLock.withLock { lease in try await save(fence: lease.fencingToken) }
             // end
         },
         Recipe("repeatRun") {
-            // begin: docs/reference/jobs-in-detail.md
+            // begin: docs/locks/jobs.md
             let report = try locks.jobService("report", schedule: .daily(hour: 3, in: "Europe/Berlin")) { lease, _ in
                 try await save(fence: lease.fencingToken)
             }
@@ -167,7 +167,7 @@ enum GuideRecipes: RecipeContext {
     }
 
     static func runAsServer(_ worker: some Service) async throws {
-        // begin: docs/deploying.md
+        // begin: docs/start/deploying.md
         func serve(_ worker: some Service) async throws {
             var group = ServiceGroupConfiguration(
                 services: [locks, worker], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)

@@ -12,7 +12,7 @@ struct LockRecipes: Sendable {
     private var db: RecipeWorld { world }
     private var bank: RecipeWorld { world }
 
-    // begin: docs/recipes/locks.md
+    // begin: docs/locks/recipes.md
     func handleWebhook(_ id: String) async throws {
         try await locks.withLock("webhook:\(id)") { _ in
             if try await db.isDone(id) { return }
@@ -22,7 +22,7 @@ struct LockRecipes: Sendable {
     }
     // end
 
-    // begin: docs/recipes/locks.md
+    // begin: docs/locks/recipes.md
     func payOut(_ invoice: String) async throws {
         try await locks.withLock("payout:\(invoice)") { _ in
             if try await db.isDone(invoice) { return }
@@ -47,7 +47,7 @@ struct LockRecipes: Sendable {
     }
     // end
 
-    // begin: docs/recipes/locks.md
+    // begin: docs/locks/recipes.md
     func startExport() async throws -> Int {
         guard let lease = try await locks.acquireIfAvailable("export") else { return 409 }
         Task.detached {
@@ -66,7 +66,7 @@ struct LockRecipes: Sendable {
     }
     // end
 
-    // begin: docs/recipes/locks.md
+    // begin: docs/locks/recipes.md
     func handleMessages(of customer: String) async throws {
         try await locks.withLock("inbox:\(customer)") { lease in
             while let message = try await db.nextMessage(of: customer) {
@@ -79,7 +79,7 @@ struct LockRecipes: Sendable {
     // end
 
     func runReport() async throws {
-        // begin: docs/recipes/locks.md
+        // begin: docs/locks/recipes.md
         let report = try locks.jobService("report", schedule: .every(.seconds(600))) { lease, _ in
             if try await db.isPaused("report") { return }
             try await save(fence: lease.fencingToken)
@@ -100,7 +100,7 @@ struct CompetitionRecipe: Sendable {
     let store = RecipeStore()
 
     func run() async throws {
-        // begin: docs/reference/testing.md
+        // begin: docs/start/testing.md
         let clients = [bed.locks, try bed.makeClient()]
         try await bed.advanceUntilDone {
             try await withThrowingDiscardingTaskGroup { group in
@@ -124,7 +124,7 @@ private func computePrices() async throws -> String {
     return "prices"
 }
 
-// begin: docs/recipes/locks.md
+// begin: docs/locks/recipes.md
 actor Prices {
     private let lock: RedisLocks.NamedLock
     private var rebuild: Task<String, any Error>?
@@ -153,7 +153,7 @@ actor Prices {
 }
 // end
 
-// begin: docs/deploying.md
+// begin: docs/start/deploying.md
 struct Importer: Service {
     func run() async throws {
         do {

@@ -34,7 +34,7 @@ struct ConsumerDrills {
             fleet.prometheus.expectFiring("ReservationsConsumerStalled")
             let next = try #require(try await service.feed.status(ofConsumer: "receipts")?.oldestWaitingEvent)
             #expect(!fleet.log.entries(with: "is stalled at an event", next.bookmark, "holder", "process ").isEmpty)
-            // begin: docs/reference/orders.md
+            // begin: docs/reservations/events.md
             func skip(_ named: String) async throws -> Bool {
                 guard let status = try await service.feed.status(ofConsumer: "receipts"),
                     let event = status.oldestWaitingEvent,

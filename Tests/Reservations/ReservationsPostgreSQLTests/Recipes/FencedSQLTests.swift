@@ -8,7 +8,7 @@ struct FencedSQLTests {
     @Test("The fenced insert creates a missing row, and refuses an outdated token")
     func insert() async throws {
         let page = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent(
-            "../../../../docs/fencing.md")
+            "../../../../docs/locks/fencing.md")
         let sql = try #require(String(contentsOf: page, encoding: .utf8).firstMatch(of: /INSERT INTO account[^;]+/)).0
         let oneConnection = { (configuration: inout ClientConfiguration) in configuration.maximumConnections = 1 }
         try await withClient(oneConnection) { client in

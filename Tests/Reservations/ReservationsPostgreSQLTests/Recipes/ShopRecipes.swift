@@ -28,7 +28,7 @@ struct ShopRecipes: Sendable {
     let screen = Notebook()
     let buyer = "ann"
 
-    // begin: docs/reservations.md
+    // begin: docs/reservations/payments.md
     func paid(_ payment: String, for holds: [ReservationID]) async -> [ReservationID: any Error] {
         var failures: [ReservationID: any Error] = [:]
         for hold in holds {
@@ -46,7 +46,7 @@ struct ShopRecipes: Sendable {
     }
     // end
 
-    // begin: docs/reference/waiting-lines.md
+    // begin: docs/reservations/waiting-lines.md
     func queueUp() async throws -> Reservation {
         switch try await service.submit([Line(.seat("concert", "A12"))], for: buyer, key: "click-1") {
         case .reserved(let hold): return hold
@@ -64,7 +64,7 @@ struct ShopRecipes: Sendable {
     // end
 
     func sendReceipts() async throws {
-        // begin: docs/reservations.md
+        // begin: docs/reservations/events.md
         let receipts = try service.feed.consumer("receipts", locks: locks, from: .now) { event in
             guard event.kind == .confirmed else { return }
             let order = event.reservation

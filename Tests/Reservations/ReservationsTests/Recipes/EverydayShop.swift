@@ -52,7 +52,7 @@ final class EverydayShop: Sendable {
 
     func advance(by seconds: Double) { clock.now.withLock { $0 += seconds } }
 
-    // begin: docs/recipes/shop.md
+    // begin: docs/reservations/recipes.md
     func put(_ line: Line, intoCart id: ReservationID) async throws -> Reservation {
         while true {
             let history = try await service.orders.history(of: id, for: buyer)
@@ -68,7 +68,7 @@ final class EverydayShop: Sendable {
     }
     // end
 
-    // begin: docs/recipes/shop.md
+    // begin: docs/reservations/recipes.md
     func handOver(_ id: ReservationID, from user: String, to next: String) async throws {
         // UPDATE shop_order SET owner = :next WHERE id = :id AND owner = :user
         guard try await db.setOwner(of: id, from: user, to: next) else { throw NotYours() }
@@ -85,7 +85,7 @@ final class EverydayShop: Sendable {
     }
     // end
 
-    // begin: docs/recipes/shop.md
+    // begin: docs/reservations/recipes.md
     func myOrders() async throws -> [(first: Reservation, current: Reservation)] {
         var orders: [(first: Reservation, current: Reservation)] = []
         var next: ReservationID?
@@ -100,7 +100,7 @@ final class EverydayShop: Sendable {
     }
     // end
 
-    // begin: docs/recipes/shop.md
+    // begin: docs/reservations/recipes.md
     func stock(_ room: String, from first: String, until end: String) async throws -> [String] {
         var levels: [StockLevel] = []
         var overbooked: [String] = []
@@ -114,7 +114,7 @@ final class EverydayShop: Sendable {
     }
     // end
 
-    // begin: docs/recipes/shop.md
+    // begin: docs/reservations/recipes.md
     func levels(of seat: String, isHouse: Bool) -> [StockLevel] {
         [
             StockLevel(.seat("concert", seat), capacity: isHouse ? 0 : 1),
@@ -143,7 +143,7 @@ final class EverydayShop: Sendable {
     }
     // end
 
-    // begin: docs/recipes/shop.md
+    // begin: docs/reservations/recipes.md
     func cancelEvent(_ event: String) async throws -> [any Error] {
         try await service.inventory.close(event, actor: "support")
         let staff = service.acting(as: "support", reason: "event cancelled")
@@ -181,7 +181,7 @@ final class EverydayShop: Sendable {
     func withTransfers(
         _ body: (ReservationService, _ payByTransfer: (ReservationID) async throws -> Date?) async throws -> Void
     ) async throws {
-        // begin: docs/recipes/shop.md
+        // begin: docs/reservations/recipes.md
         var configuration = ReservationService.Configuration()
         configuration.limits.maximumHold = .seconds(3 * 86_400)  // For one extension.
         configuration.limits.maximumTotalHold = .seconds(4 * 86_400)  // Also covers the time in the cart.

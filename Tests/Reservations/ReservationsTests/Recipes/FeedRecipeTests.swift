@@ -19,7 +19,7 @@ struct FeedRecipeTests {
 
         let service: ReservationService
 
-        // begin: docs/reference/orders.md
+        // begin: docs/reservations/events.md
         func skip(_ named: String) async throws -> Bool {
             guard let status = try await service.feed.status(ofConsumer: "receipts"),
                 let event = status.oldestWaitingEvent,
@@ -33,7 +33,7 @@ struct FeedRecipeTests {
         func replayLastHour() async throws -> Bool {
             var hasMoved = false
             func print(_ result: Bool) { hasMoved = result }
-            // begin: docs/reference/orders.md
+            // begin: docs/reservations/events.md
             func replay(from isFirst: (ReservationEvent) -> Bool) async throws -> Bool {
                 var bookmark = "0"
                 while case let events = try await service.feed.page(after: bookmark, limit: 1_000).events,

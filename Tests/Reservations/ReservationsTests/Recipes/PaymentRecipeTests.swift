@@ -21,7 +21,7 @@ struct PaymentRecipeTests {
             service = try ReservationService(store: store)
         }
 
-        // begin: docs/reference/reservations-in-detail.md
+        // begin: docs/reservations/payments.md
         func apply(_ payment: String, amount: Int, to hold: ReservationID) async throws -> PaymentVerdict {
             let last = try await service.orders.history(of: hold, for: buyer).last
             if let last, last.id != hold, last.state == .held, price(of: last.lines) <= amount {

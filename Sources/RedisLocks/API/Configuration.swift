@@ -286,7 +286,7 @@ extension RedisLocks {
         /// `docs/operating/redis.md`.
         public var batchesRequests: Bool = true
 
-        /// A closure that receives a message when `runOnce` skips an occurrence that is not recorded as having run.
+        /// A closure that receives a message when a job skips an occurrence that is not recorded as having run.
         ///
         /// That can happen when two schedules share a name. The default is `nil`. The client logs a warning in any
         /// case, so set the closure only if you also want to report the problem elsewhere.

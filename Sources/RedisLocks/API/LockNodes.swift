@@ -64,8 +64,8 @@ public struct LockNodes: Sendable, Hashable {
     /// try await client.connect()
     /// ```
     ///
-    /// If the server turns out to be part of a Redis Cluster, the client routes each name to its shard. In either case,
-    /// the failover guard is off unless you turn it on.
+    /// If the server turns out to be part of a Redis Cluster, the client refuses it unless you have set `failoverGuard`.
+    /// With that setting, it routes each name to its shard.
     ///
     /// If you pass a `redis+sentinel://` or `redis+cluster://` URL, this method behaves like ``sentinel(_:)`` or
     /// ``cluster(_:)``.

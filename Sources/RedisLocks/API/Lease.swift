@@ -179,6 +179,7 @@ public struct Lease: Sendable {
     ///
     /// - Throws: a ``LockError`` with one of these codes:
     ///   - ``LockError/Code/leaseLost(_:)`` if the lease was lost before the release.
+    ///     During the grace period of a shutdown, the method throws this error but still frees the lock.
     ///   - ``LockError/Code/notHeld`` if the lease was already released or detached.
     ///   - ``LockError/Code/releaseUnconfirmed`` if too few nodes confirm the release. You need not do anything,
     ///     because the lock expires within its ttl plus any ``RedisLocks/Configuration/expiryGrace``.

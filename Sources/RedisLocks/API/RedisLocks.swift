@@ -131,7 +131,7 @@ public final class RedisLocks: Service, Sendable {
     ///
     /// The method takes no lock. It therefore does not check that your Redis user may run scripts or use your keys,
     /// that the server has free memory and accepts writes, or that a pause or a quarantine is over. For a readiness
-    /// probe, take a lock as `docs/start/deploying.md#readiness` shows.
+    /// probe, call ``checkReady(name:timeout:)``.
     ///
     /// The method only logs a minority of nodes that cannot serve, or a shard of a Cluster that is unreachable.
     ///

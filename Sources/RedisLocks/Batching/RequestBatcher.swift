@@ -104,6 +104,8 @@ final class RequestBatcher {
             return batch.members.forEach(sendAlone)
         }
         var call = batch.call(runID: runID, in: node.keyspace)
+        // Never resend a batch on a new connection. That connection has not passed the probe, and may lead to a
+        // sharding proxy, which would lock the names on the wrong server.
         call.isBoundToConnection = true
         let sent = node.reactor.now
         let patience = batch.kind == .release ? node.releasePatience : nil

@@ -1,5 +1,5 @@
-/// The failover guard's numbers, and when a term may begin to grant. `docs/operating/failover.md` says why that is
-/// enough.
+/// The failover guard's numbers, and when a term may begin to grant. `docs/internals/design.md#the-failover-guard`
+/// says why that is enough.
 package struct TermRules: Sendable, Equatable {
     /// How many replicas make a majority with their master. This comes from the configuration, because a master that is
     /// cut off would report no replicas.

@@ -18,6 +18,8 @@ package protocol ClockedStore: ReservationStore {
 
 extension RuntimeClock {
     /// The clock of everything that uses this store.
+    ///
+    /// A service never adopts a lock client's clock, because a test that does not advance that clock would hang.
     package static func of(_ store: any ReservationStore) -> RuntimeClock {
         (store as? any ClockedStore)?.clock ?? .system
     }

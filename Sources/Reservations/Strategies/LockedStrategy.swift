@@ -118,6 +118,8 @@ final class LockedStrategy: BuiltInStrategy {
     }
 
     /// Takes the turn if the batch needs it, and returns how long the batch may wait for its lock.
+    ///
+    /// Batches wait for the turn first, so that a release wakes requests for one name instead of requests for 128.
     private func turnAndWait(for batch: ClaimBatch) async -> (turn: Lease?, wait: Wait) {
         switch batch.mode {
         case .wait:

@@ -9,7 +9,7 @@
 /// ```
 ///
 /// Use ``code`` to tell failures apart, and ``isRetryable`` to decide whether you can repeat the call.
-/// `docs/reference/errors.md#errors-of-locks` says what to do for each code.
+/// `docs/reference/errors.md#lock-errors` says what to do for each code.
 ///
 /// If you expect that a lock may be taken, call
 /// ``RedisLocks/withLockIfAvailable(_:as:ttl:wait:release:isolation:_:)``, which returns `nil` in that case

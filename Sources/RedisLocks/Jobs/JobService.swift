@@ -21,7 +21,7 @@ extension RedisLocks {
     /// end the service.
     ///
     /// If an occurrence does not succeed, some process logs an error, at the latest when the next run starts. See
-    /// `docs/locks/jobs.md#when-a-run-is-lost`.
+    /// `docs/locks/jobs.md#missed-runs`.
     ///
     /// An occurrence does not start while it is more than 5 s ahead of the server's clock. After a change of the
     /// schedule, see `docs/locks/jobs.md#changing-a-schedule`.

@@ -9,12 +9,13 @@ struct ReadOnlyTests {
     @Test("The stock is read although the sweep before it fails")
     func reads() async throws {
         let (schema, url) = (freshSchema(), try await PostgreSQLTestCluster.shared.value.url)
-        try await withStore(url: url) {
-            $0.schema = schema
-        } _: { primary in
+        let configure = { (configuration: inout PostgreSQLReservationStore.Configuration) in
+            configuration.schema = schema
+        }
+        try await withStore(url: url, configure) { primary in
             try await stock(primary, 5)
             var configuration = PostgreSQLReservationStore.Configuration()
-            configuration.schema = schema
+            configure(&configuration)
             let standby = try PostgreSQLReservationStore(
                 url: url + (url.contains("?") ? "&" : "?") + "target_session_attrs=any", configuration: configuration,
                 settings: ["default_transaction_read_only": "on"])

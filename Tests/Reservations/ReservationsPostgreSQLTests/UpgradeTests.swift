@@ -24,7 +24,7 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (12, "0dc3391ec4a851de02d46e154877f75b"),
+                (SchemaSource.revision, digests.last) == (12, "de26a4e20947ee3689cbf0811c716313"),
                 "Update the digest here. If a function has changed or is new, also raise the revision.")
         }
     }

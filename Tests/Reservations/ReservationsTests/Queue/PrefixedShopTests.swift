@@ -7,7 +7,8 @@ import Testing
 @Suite("The strategies locked and queued under a key prefix", .timeLimit(.minutes(5)))
 struct PrefixedShopTests {
     private func expectSales(at url: String, on servers: [RedisTestServer], under prefix: String) async throws {
-        try await ShopUser.with([url], on: servers, adding: ["reservations/waiting-lines.md", "operating/failover.md"]) {
+        try await ShopUser.with([url], on: servers, adding: ["reservations/waiting-lines.md", "operating/failover.md"])
+        {
             urls in
             var settings = RedisStreamQueue.Configuration.patient
             settings.keyPrefix = prefix

@@ -9,7 +9,7 @@ import ReservationsSQLite
 ///
 /// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items,
 /// processes, and options. The options are `limit` for a limit per buyer, `confirm` or `pay` to sell each hold, `consume` to read the feed,
-/// `bystander` for a buyer of an unrelated item, `by-item` to leave that item under the default strategy,
+/// `bystander` for a buyer of an unrelated item, `by-item` to leave that item under the default strategy, `guard` for the default restart guard,
 /// `zipf` for items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
 @main
 struct Main {
@@ -32,8 +32,8 @@ struct Main {
             throw Failure(message: "This program is for scripts/bench.")
         }
         var lockSettings = RedisLocks.Configuration()
-        // As in the harness, the guard is off because a running fleet may use the server.
-        lockSettings.restartGuard = .unsafeOff
+        // As in the harness, the guard is off if a running fleet may use the server.
+        if !words[8...].contains("guard") { lockSettings.restartGuard = .unsafeOff }
         lockSettings.unsafeAllowPlaintextPasswords = true
         let locks = try RedisLocks(.node(words[1]), configuration: lockSettings)
         var options = Strategy.LockOptions()

@@ -65,7 +65,8 @@ struct ReservationStage {
         options.isDurable = true
         return try await PostgreSQLTestCluster.with(options) { cluster in
             try await OwnFolder.with("stage") { folder in
-                let locks = try RedisLocks(.node(redis.endpoints[0].url), configuration: .benchmark)
+                let locks = try RedisLocks(
+                    .node(redis.endpoints[0].url), configuration: .benchmark.guarded(if: redis.isPrivate))
                 do {
                     try await locks.connect()
                     if redis.isPrivate { _ = try await locks.initializeNodes(force: true) }

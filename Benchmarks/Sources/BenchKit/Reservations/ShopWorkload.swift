@@ -188,6 +188,7 @@ struct ShopWorkload {
             let numbers = [situation.buyers / situation.processes, situation.items, situation.processes]
             let arguments =
                 [places[1], context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init) + situation.options
+                + (context.servers.isPrivate ? ["guard"] : [])
             async let blocked: Void = Self.block(situation, for: options.seconds, in: cluster)
             figures[index] = try await OwnFolder.with("store") { folder in
                 let sell: (String) async throws -> Figures = {

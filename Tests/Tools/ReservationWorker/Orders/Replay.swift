@@ -37,7 +37,7 @@ struct Replay {
             guard let old = reservation.replaces.flatMap({ known[$0] }), [.held, .confirmed].contains(old.state) else {
                 return flaws.append("\(reservation.id) replaces nothing that was held or sold")
             }
-            move(old.stored, from: old.state, to: old.state == .held ? .cancelled : .returned)
+            move(old.stored, from: old.state, to: .replaced)
             move(reservation, from: nil, to: old.state)
         }
         // A holder id is out of use long before any of its holds expires, so expiries do not affect this count.

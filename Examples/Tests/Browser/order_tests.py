@@ -62,8 +62,9 @@ class OperatorOrders(OperatorCase):
         cart = self.hold("ann", posters(1))
         for number in range(501):
             cart = self.act(cart, "change", posters(2 + number % 2))
+        self.act(cart, "change", seat("A1"))
         page = self.open_desk()
-        self.search(page, "cancelled")
+        self.search(page, item="poster")
         expect(page.locator("#search-status")).to_contain_text("No match so far")
         page.get_by_role("button", name="Older").click()
         expect(self.orders(page)).to_contain_text(cancelled["id"])

@@ -201,7 +201,7 @@ struct Buyer {
     ) async -> Reservation? {
         while true {
             do throws(ReservationError) {
-                let reservation = try await ask()
+                let reservation = try await evenIfEnded(ask)
                 say("\(word) \(holder) \(reservation.id)")
                 return reservation
             } catch {
@@ -214,6 +214,17 @@ struct Buyer {
                 try? await Task.sleep(for: .milliseconds(.random(in: 10...80)))  // sleep: retry interval
             }
         }
+    }
+}
+
+/// Returns the reservation of a repeated request even if its hold has ended since, as it may during a pause or a restart.
+func evenIfEnded(_ ask: () async throws(ReservationError) -> Reservation) async throws(ReservationError) -> Reservation
+{
+    do {
+        return try await ask()
+    } catch {
+        guard let earlier = error.reservation else { throw error }
+        return earlier
     }
 }
 

@@ -27,7 +27,9 @@ struct LatePayer {
 
     private func pay(as holder: String) async throws {
         let hold = try await patiently {
-            try await strict.reserve([Line(.counted("item 3"))], for: holder, ttl: .seconds(1), key: "k")
+            try await evenIfEnded { () async throws(ReservationError) in
+                try await strict.reserve([Line(.counted("item 3"))], for: holder, ttl: .seconds(1), key: "k")
+            }
         }
         let delay = hold.expiresAt.timeIntervalSinceNow + .random(in: -0.05...0.1)
         try await Task.sleep(for: .seconds(min(delay, 1.1)))  // sleep: the buyer pays

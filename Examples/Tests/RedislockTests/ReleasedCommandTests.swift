@@ -56,6 +56,8 @@ struct ReleasedCommandTests {
                 (64, "status"), (64, "leader"), (64, "break --key a"), (64, "init --nonsense"),
                 (64, "demo --seconds 0"), (64, "list --nonsense"), (64, "forget --key a"),
                 (75, "forget --key held --yes"),
+                (3, "run --key job --occurrence 1000 -- sh -c 'exit 3'"),
+                (76, "run --key job --occurrence 1000 -- true"),
             ]
             let nobody = "--node redis://127.0.0.1:1"
             let refusing = "--node \(server.url(user: "nobody", password: "wrong"))"

@@ -123,20 +123,36 @@ struct LoadTests {
         }
     }
 
-    @Test("An idle client does not wake up")
+    @Test("An idle client that does not watch for a failover stops waking up")
     func idle() async throws {
-        try await withLocks { _, locks in
+        try await withLocks(configuration: .withoutPause) { _, locks in
             try await locks.withLock("x") { _ in }
             let reactor = locks.engine.runtime.reactor
-            // The last command's deadline still wakes the reactor once, but a polling client would never be idle for a
-            // second.
+            // The last command's deadline still wakes the reactor. A timer that repeats every few seconds would wake it
+            // once a second for ever, so the interval is longer than that.
             await #expect(throws: Never.self) {
-                try await waitUntil("a second passes without a wake-up") {
+                try await waitUntil("two seconds pass without a wake-up") {
                     let before = reactor.wakeUpCount
-                    try await Task.sleep(for: .seconds(1))  // sleep: the test checks that nothing happens
+                    try await Task.sleep(for: .seconds(2))  // sleep: the test checks that nothing happens
                     return reactor.wakeUpCount == before
                 }
             }
+        }
+    }
+
+    @Test("An idle client that watches for a failover wakes up about once a second")
+    func idleWatch() async throws {
+        try await withLocks { _, locks in
+            try await locks.withLock("x") { _ in }
+            let reactor = locks.engine.runtime.reactor
+            let start = ContinuousClock.now
+            let before = reactor.wakeUpCount
+            try await Task.sleep(for: .seconds(6))  // sleep: the measurement has to include one check of the server
+            let wakeUps = reactor.wakeUpCount - before
+            // The reactor waits for the next check in parts of a second. The check, its reply and the deadlines of
+            // commands add a few wake-ups. The limit follows the time that has passed, because a sleep may end late.
+            let seconds = start.duration(to: .now) / .seconds(1)
+            #expect(Double(wakeUps) <= 2 * seconds + 5)
         }
     }
 }

@@ -26,7 +26,7 @@ package enum SchemaSource {
 
     static var latestVersion: Int { firstVersion + steps.count - 1 }
 
-    /// Raise the revision with every new step and every change to a function's code. The latest release keeps calling
+    /// Raise the revision with every new step and every change to a function's code. Released versions keep calling
     /// the functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
     /// because a call that is running during the migration may still need it.
     package static let revision = 12

@@ -140,7 +140,7 @@ struct LoadTests {
         }
     }
 
-    @Test("An idle client that watches for a failover wakes up about once a second")
+    @Test("An idle client that watches for a failover wakes up no more than about once a second")
     func idleWatch() async throws {
         try await withLocks { _, locks in
             try await locks.withLock("x") { _ in }

@@ -19,7 +19,8 @@ package enum RealTime {
 }
 
 extension RedisLocks.Configuration {
-    /// The default of all fixtures. A machine that stalls for several seconds causes no timeout and no retry.
+    /// The default of all fixtures. A machine that stalls for several seconds causes no timeout. The client repeats a
+    /// request only if the server leaves a background check ahead of it unanswered for 2 s.
     package static var patient: RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration()
         configuration.ttl = .seconds(60)

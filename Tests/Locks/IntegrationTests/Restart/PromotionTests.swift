@@ -120,6 +120,21 @@ struct PromotionTests {
         }
     }
 
+    @Test("An acquire succeeds although an unanswered check of the replicas makes the client replace its connection")
+    func stallDuringCheck() async throws {
+        try await withPair { _, _, address in
+            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+                try await locks.withLock("first") { _ in }
+                let silent = try #require(address.seen.requests(.acquire).last).connection
+                address.set(.replies) { $0.connection == silent ? .hold : .pass }
+                try await address.waitForHeld(.replies, count: 1)
+                let lease = try await locks.acquireIfAvailable("a")
+                #expect(lease?.isValid == true)
+                #expect(address.seen.requests(.acquire).last?.connection != silent)
+            }
+        }
+    }
+
     @Test("A plain URL of a Cluster is refused, unless a failover guard is chosen")
     func cluster() async throws {
         try await RedisTestCluster.with(.init()) { cluster in

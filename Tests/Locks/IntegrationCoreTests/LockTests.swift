@@ -31,8 +31,13 @@ struct LockTests {
     @Test("Acquire and release are one round trip each, and a free name takes the short path of the script")
     func roundTrips() async throws {
         try await withLocks { server, locks in
-            // The first lock creates the token sequence.
-            try await locks.withLock("first") { _ in }
+            // The first lock creates the token sequence ahead of the clock. Until the clock has caught up, the tokens of
+            // that millisecond can run out, and the script then takes its long path.
+            let token = try await locks.withLock("first") { $0.fencingToken }
+            try await waitUntil("the server's clock has passed the first token") {
+                let time = try server.command("TIME").split(separator: "\n").compactMap { Int64($0) }
+                return time[0] * 1_000_000 + time[1] > token + 1000
+            }
             let before = try server.commandCounts()
             for _ in 0..<50 {
                 try await locks.withLock("counted") { _ in }

@@ -105,7 +105,11 @@ struct ClusterChangeTests {
     @Test("A release during the grace of a shutdown reaches the master that has just taken over")
     func releaseAtShutdown() async throws {
         try await RedisTestCluster.with(.init(replicas: 1)) { cluster in
-            let configuration = RedisLocks.Configuration.unguarded.with { $0.shutdownGrace = .seconds(200) }
+            let configuration = RedisLocks.Configuration.unguarded.with {
+                $0.shutdownGrace = .seconds(200)
+                // Nothing renews the key during the grace, and a replica repeats a failed election only after a minute.
+                ($0.ttl, $0.maximumTTL) = (.seconds(300), .seconds(300))
+            }
             let locks = try RedisLocks(.cluster(cluster.url), configuration: configuration)
             let lease = try await locks.acquire("job", wait: .patient)
             async let stopped: Void = locks.shutdown()

@@ -22,7 +22,7 @@ import ServiceLifecycle
 ///
 /// A waiting line consists of several queues, called partitions, and each item belongs to one of them. A request is
 /// accepted when the store has recorded it and given it a number. No accepted request is lost or decided twice. The
-/// requests of one partition are decided in the order in which they entered the queue.
+/// requests of one partition are decided in the order in which they were accepted.
 ///
 /// A distributed lock elects one process as the partition's owner, which decides the requests in batches. Everything
 /// that the owner writes carries the lock's fencing token, so the store refuses an owner that was paused past its

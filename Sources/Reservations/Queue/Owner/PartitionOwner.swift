@@ -211,23 +211,12 @@ struct PartitionOwner {
         return true
     }
 
-    /// An entry, and the partition's position after it has been decided.
-    private typealias Place = (position: QueuePosition, entry: QueueEntry)
-
-    /// Merges the entries with the requests that are missing from the queue, by number, so that newcomers cannot
-    /// overtake those requests. The result is cut to one batch, and the remaining entries are read again later.
-    private func next(_ entries: [QueueEntry], _ ownership: Ownership) async throws -> [Place] {
-        var missed = try await missed(among: entries, ownership)[...]
-        var next: [Place] = []
-        for entry in entries {
-            let position = next.last?.position ?? ownership.position
-            while let first = missed.first, first.number < entry.number {
-                next.append((position, QueueEntry(position: .start, request: first.name, number: first.number)))
-                missed.removeFirst()
-            }
-            next.append((entry.position, entry))
-        }
-        return Array(next.prefix(ownership.size.limit))
+    /// Returns one batch. The entries that do not fit are read again later.
+    private func next(_ entries: [QueueEntry], _ ownership: Ownership) async throws -> [QueueOrder.Place] {
+        let missed: [WaitingRequest] = try await missed(among: entries, ownership)
+        let places: [QueueOrder.Place] = QueueOrder.places(
+            of: entries, missed: missed, served: ownership.served, after: ownership.position)
+        return Array(places.prefix(ownership.size.limit))
     }
 
     /// Returns the waiting requests that were not read although an entry with a greater number was. The queue has
@@ -236,15 +225,16 @@ struct PartitionOwner {
         let numbers = Set(entries.map(\.number).filter { $0 > ownership.served })
         // Usually the numbers have no gaps, so the store need not be asked.
         guard let last = numbers.max(), last - ownership.served > numbers.count else { return [] }
-        let read = Set(entries.map(\.request))
+        // The name alone is not enough, because a request that has left and come back has a new number.
+        let read = Set(entries.map { WaitingRequest(name: $0.request, number: $0.number) })
         return try await store.waiting(
             in: partition, after: ownership.served, through: last, longerThan: .zero,
             limit: ownership.size.limit + entries.count
-        ).filter { !read.contains($0.name) }
+        ).filter { !read.contains($0) }
     }
 
     private func turns(
-        for places: [Place], _ ownership: Ownership
+        for places: [QueueOrder.Place], _ ownership: Ownership
     ) async throws -> [(QueuePosition, QueueBatch.Turn)] {
         var silent: Set<RequestName> = []
         if let silence = line.configuration.silence {

@@ -59,6 +59,67 @@ struct LatecomerTests {
         }
     }
 
+    @Test("those whose requests were put back into the queue behind them", arguments: [2, 3, 6], [3, 4, 20])
+    func requeued(lost: Int, batch: Int) async throws {
+        let (first, go) = (Gate(), Gate())
+        let order = Mutex<[String]>([])
+        let queue = InMemoryReservationQueue()
+        let store = ProbedQueueStore(
+            InMemoryReservationStore(),
+            onDecide: { _ in
+                first.open()
+                await go.wait()
+                return nil
+            },
+            onDecided: { outcome in
+                guard case .decided(_, let verdicts) = outcome else { return }
+                order.withLock { $0 += verdicts.map(\.request.caller) }
+            })
+        try await withQueueRig(store: store, queue: queue, { ($0.partitions, $0.maximumBatch) = (1, batch) }) {
+            rig, _ in
+            try await rig.store.stock(.counted("shirt"), 100)
+            var tickets = [try await rig.submit("first")]
+            await first.wait()
+            queue.set { $0 == .append ? QueueError(.unavailable, "Injected.") : nil }
+            for buyer in 0..<lost { tickets.append(try await rig.submit("buyer-\(buyer)")) }
+            queue.set(nil)
+            tickets.append(try await rig.submit("late"))
+            let waiting = try await store.waiting(in: 0, after: 0, through: .max, longerThan: .zero, limit: 100)
+            try await queue.append(waiting.filter { $0.name.caller.hasPrefix("buyer") }, to: 0)
+            go.open()
+            #expect(await QueueRig.outcomes(tickets).allSatisfy { $0 == "held" })
+            #expect(order.withLock { $0 } == tickets.map(\.holder))
+            try await waitUntil("the queue is empty") { queue.entries(in: 0).isEmpty }
+        }
+    }
+
+    @Test("one who has left and come back, and of whom the queue has only the former entry")
+    func resubmitted() async throws {
+        let (first, go) = (Gate(), Gate())
+        let queue = InMemoryReservationQueue()
+        let store = ProbedQueueStore(
+            InMemoryReservationStore(),
+            onDecide: { _ in
+                first.open()
+                await go.wait()
+                return nil
+            })
+        try await withQueueRig(store: store, queue: queue, { $0.partitions = 1 }) { rig, _ in
+            try await rig.store.stock(.counted("shirt"), 2)
+            _ = try await rig.submit("first")
+            await first.wait()
+            let former = try await rig.submit("ann")
+            _ = try await rig.service.withdraw(former.key, for: "ann")
+            queue.set { $0 == .append ? QueueError(.unavailable, "Injected.") : nil }
+            let ann = try await rig.submit("ann")
+            try #require(ann.key == former.key)
+            queue.set(nil)
+            let late = try await rig.submit("late")
+            go.open()
+            #expect(await QueueRig.outcomes([ann, late]) == ["held", "out-of-stock"])
+        }
+    }
+
     /// A queue that has heard of one buyer, and then no more.
     private struct Hearing: QueueWrapper {
         let inner: InMemoryReservationQueue

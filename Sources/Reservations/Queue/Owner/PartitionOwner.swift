@@ -236,14 +236,10 @@ struct PartitionOwner {
     private func turns(
         for places: [QueueOrder.Place], _ ownership: Ownership
     ) async throws -> [(QueuePosition, QueueBatch.Turn)] {
-        var silent: Set<RequestName> = []
-        if let silence = line.configuration.silence {
-            // Ask even if the result is not used: the queue detects clock jumps only by reading its clock regularly.
-            let found = try await queue.silent(among: places.map(\.entry), of: partition, for: silence)
-            if line.now() - max(ownership.listeningSince, line.presentSince()) > silence { silent = found }
-        }
+        let absent: Set<RequestName> = try await AbsenceDetector(line: line, partition: partition)
+            .absent(among: places.map(\.entry), listeningSince: ownership.listeningSince)
         return places.map { position, entry in
-            let treatment: QueueBatch.Treatment = silent.contains(entry.request) ? .skip : .decide
+            let treatment: QueueBatch.Treatment = absent.contains(entry.request) ? .skip : .decide
             return (position, QueueBatch.Turn(entry.request, treatment, number: entry.number))
         }
     }

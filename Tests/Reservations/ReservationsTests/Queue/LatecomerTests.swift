@@ -1,3 +1,4 @@
+import Foundation
 import ReservationStoreConformance
 import Reservations
 import ReservationsSupport
@@ -133,34 +134,50 @@ struct LatecomerTests {
 
     @Test("and whoever does not wait any more is skipped, in the queue or missing from it", arguments: [false, true])
     func silence(isMissing: Bool) async throws {
+        #expect(try await outcomes(isMissing: isMissing, waiting: 61) == ["turn-missed", "held"])
+    }
+
+    @Test("one who has just come back, and of whom the queue has only an old presence record")
+    func oldRecord() async throws {
+        #expect(try await outcomes(isMissing: true, waiting: 59) == ["held", "held"])
+    }
+
+    /// The outcomes of a buyer whom the queue reports as silent, and of the next buyer. The owner has been listening
+    /// for longer than `silence`, and both buyers have been waiting for `seconds`.
+    private func outcomes(isMissing: Bool, waiting seconds: Int) async throws -> [String] {
         let (first, go) = (Gate(), Gate())
-        let time = Mutex(ContinuousClock.now)
+        let (start, date) = (ContinuousClock.now, Date())
+        let elapsed = Mutex(0)
         let queue = Hearing(inner: InMemoryReservationQueue())
         let store = ProbedQueueStore(
-            InMemoryReservationStore(),
+            InMemoryReservationStore(now: { date + Double(elapsed.withLock { $0 }) }),
             onDecide: { _ in
                 first.open()
                 await go.wait()
                 return nil
             })
-        try await withQueueRig(
-            store: store, queue: queue, now: { time.withLock { $0 } },
+        return try await withQueueRig(
+            store: store, queue: queue, now: { start + .seconds(elapsed.withLock { $0 }) },
             { ($0.partitions, $0.silence, $0.ownerTTL) = (1, .seconds(60), .seconds(60)) }
         ) { rig, _ in
+            // The buyers can show their presence all the time.
+            func pass(_ seconds: Int) {
+                for _ in 0..<seconds {
+                    elapsed.withLock { $0 += 1 }
+                    rig.line.presentSince()
+                }
+            }
             try await rig.store.stock(.counted("shirt"), 9)
             _ = try await rig.submit("first")
             await first.wait()
+            pass(10)
             let left = Countdown(isMissing ? 1 : 0)
             queue.inner.set { $0 == .append && left.take() ? QueueError(.unavailable, "Injected.") : nil }
             let silent = try await rig.submit("silent")
             let late = try await rig.submit("late")
-            // The buyers could show their presence all the time.
-            for _ in 0..<61 {
-                time.withLock { $0 += .seconds(1) }
-                rig.line.presentSince()
-            }
+            pass(seconds)
             go.open()
-            #expect(await QueueRig.outcomes([silent, late]) == ["turn-missed", "held"])
+            return await QueueRig.outcomes([silent, late])
         }
     }
 }

@@ -12,7 +12,7 @@ extension RedisPreamble {
                 !hasWarned.exchange(true, ordering: .relaxed)
             {
                 logger.warning(
-                    "The queue's server may evict keys, and buyers lose their places then; set `maxmemory-policy noeviction`",
+                    "The queue's server may evict keys, which would delay buyers; set `maxmemory-policy noeviction`",
                     metadata: ["settings": "\(settings)"])
             }
             return masterOnly.verify(replies)

@@ -14,9 +14,9 @@ import ServiceLifecycle
 /// The queue is a service. List it before the waiting line in your `ServiceGroup`, or call ``close()`` yourself. It
 /// needs Redis 6.2 or newer. A Redis Cluster spreads the partitions over its shards.
 ///
-/// The store is the authority, not this queue. If Redis loses its data, buyers wait longer, but
-/// no request is lost. An append-only file makes such a loss rare. The server should not evict keys
-/// (`maxmemory-policy noeviction`), and the queue logs a warning if it may.
+/// The store is the authority, not this queue. If Redis loses its data, buyers wait longer, but no request is lost. An
+/// append-only file makes such a loss rare. The server should not evict keys (`maxmemory-policy noeviction`), and the
+/// queue logs a warning if it may.
 ///
 /// The queue uses no consumer groups, because the store keeps each partition's position together with the decisions.
 /// Streams are trimmed by position (`XTRIM MINID`), never by length. See `docs/reservations/waiting-lines.md` for the

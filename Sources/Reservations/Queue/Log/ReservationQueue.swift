@@ -6,9 +6,9 @@ import ServiceLifecycle
 /// protocol only to write your own queue, for example on RabbitMQ streams, Kafka or a database table.
 ///
 /// Any number of processes append to a partition, and one process at a time, the partition's owner, reads it. The queue
-/// is responsible for the order, not for the requests: the store keeps each request, its result, and the position up to
-/// which each partition has been decided. So if a queue loses entries, requests are delayed, but none is lost.
-/// A duplicate entry does no harm.
+/// only tells the owner about new requests. The store keeps each request, its number, its result, and the position up
+/// to which each partition has been decided. So if a queue loses entries, requests are delayed, but none is lost. A
+/// duplicate entry does no harm.
 ///
 /// The queue also carries announcements of progress between processes, and records when each buyer was last present.
 /// Its methods report failures as a ``QueueError``.

@@ -239,7 +239,7 @@ public final class WaitingLine: Service, Sendable {
             // A queue may serve reads but refuse writes, for example when it is full. No caller can show its presence
             // then, so none may count as absent.
             interruptPresence()
-            observer.trouble("Presence cannot be noted: nobody is skipped for being silent", error)
+            observer.trouble("The presence of buyers cannot be recorded in the queue", error)
         }
     }
 

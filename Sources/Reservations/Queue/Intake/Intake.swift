@@ -166,7 +166,7 @@ private struct IntakeWriter: Sendable {
             }
             if !known.isEmpty { try await queue.touch(known, in: partition) }
         } catch {
-            observer.trouble("Requests were accepted and could not be put into the queue; the owner will", error)
+            observer.trouble("Requests are in the store, but could not be put into the queue", error)
         }
     }
 }

@@ -293,7 +293,7 @@ final class Connector: LinkDelegate {
             return
         }
         lastFailure = error
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         failures += 1
         let until = reactor.now + backOff.delay(failures: failures, limit: owner?.longestBackOff, using: &generator)
         state = .backingOff

@@ -35,7 +35,7 @@ package struct BackOff: Sendable {
 
     /// Returns `false` if the task was cancelled meanwhile.
     package func wait(failures: Int, on clock: RuntimeClock = .system) async -> Bool {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         return (try? await clock.sleep(for: delay(failures: failures, using: &generator))) != nil
     }
 }

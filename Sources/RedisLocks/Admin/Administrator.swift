@@ -147,7 +147,7 @@ struct Administrator {
 
     /// An acquire that takes no lock. It only renews a node's boot record, and creates or raises its lanes.
     private func namelessAcquire(top: Int64) -> AcquireRequest {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         return AcquireRequest(
             names: [], owner: OwnerID(using: &generator), ttl: 1, top: top, guardTime: guardTime?.milliseconds ?? 0)
     }

@@ -51,7 +51,7 @@ final class SpanningAcquire {
 
     /// Only a refusal leaves a claim. So before we release the names that we have, we ask for them as another owner.
     private func claimTakenNames() {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         var part = request
         part.owner = OwnerID(using: &generator)
         part.isTracked = false

@@ -56,7 +56,7 @@ final class JobRun {
     private var client: LockClient { store.client }
 
     init(_ occurrence: Occurrence, period: Duration?, store: JobRecordStore, clock: RuntimeClock) {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         self.occurrence = occurrence
         self.period = period
         self.store = store
@@ -138,7 +138,7 @@ final class JobRun {
     private nonisolated(nonsending) func retrying<Answer: Sendable>(
         under lease: Lease, _ request: @Sendable () async throws(LockError) -> Answer
     ) async throws(LockError) -> Answer {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         var failures: Int = 0
         var paused: Duration = .zero
         while true {

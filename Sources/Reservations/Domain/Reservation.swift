@@ -1,3 +1,5 @@
+import Reactor
+
 #if canImport(FoundationEssentials)
     import FoundationEssentials
 #else
@@ -36,7 +38,7 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
     ///
     /// - Returns: An id whose UUID consists of the current time and random bits.
     public static func make() -> ReservationID {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         return make(at: Date(), using: &generator)
     }
 
@@ -44,7 +46,6 @@ public struct ReservationID: Hashable, Sendable, Codable, CustomStringConvertibl
         let milliseconds = UInt64(max(0, time.timeIntervalSince1970 * 1000))
         var bytes = [UInt8](repeating: 0, count: 16)
         for index in 0..<6 { bytes[index] = UInt8(truncatingIfNeeded: milliseconds >> UInt64(8 * (5 - index))) }
-        // Draw 64 bits at a time, because each draw is a system call.
         let random = UInt128(generator.next()) << 64 | UInt128(generator.next())
         for index in 6..<16 { bytes[index] = UInt8(truncatingIfNeeded: random >> (8 * (index - 6))) }
         bytes[6] = 0x70 | (bytes[6] & 0x0F)

@@ -1,3 +1,5 @@
+import Reactor
+
 /// Suggests how long to wait before a retry. The waits have jitter, so that callers who were refused together do not
 /// retry together.
 package enum RetryAdvice {
@@ -9,7 +11,7 @@ package enum RetryAdvice {
     }
 
     package static func jittered(_ wait: Duration) -> Duration {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         return jittered(wait, using: &generator)
     }
 

@@ -1,3 +1,4 @@
+import Reactor
 import RedisLocks
 import RedisLocksTesting
 import Testing
@@ -8,7 +9,7 @@ import Testing
 struct InMemoryRedisTests {
     private let name: LockName
     private let other: LockName
-    private var generator = SystemRandomNumberGenerator()
+    private var generator = SystemEntropy()
     private var redis = InMemoryRedis(runID: Array(String(repeating: "1", count: 40).utf8))
     private let start = WallTime(microseconds: 1_800_000_000_000_000)
 

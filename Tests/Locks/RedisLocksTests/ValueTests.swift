@@ -38,7 +38,7 @@ struct ValueTests {
 
     @Test("Owner values are 40 hexadecimal digits, are unique, and are never printed")
     func owners() {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         let owners = (0..<1000).map { _ in OwnerID(using: &generator) }
         #expect(Set(owners).count == 1000)
         #expect(

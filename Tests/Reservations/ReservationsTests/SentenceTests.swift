@@ -1,4 +1,5 @@
 import Foundation
+import Reactor
 import Reservations
 import Testing
 
@@ -201,7 +202,7 @@ struct SentenceTests {
 
     @Test("Jitter lengthens the retry delay by up to a quarter, and never shortens it")
     func jitter() {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         let waits = (0..<1_000).map { _ in RetryAdvice.jittered(.seconds(100), using: &generator) }
         #expect(waits.allSatisfy { (.seconds(100))...(.seconds(125)) ~= $0 })
         #expect(Set(waits).count > 900)

@@ -1,3 +1,4 @@
+import Reactor
 import RedisLocks
 
 /// One owner of a ticket or a plain lock, and the requests that it may send.
@@ -8,7 +9,7 @@ struct QueueCaller {
 
     /// Creates a caller for the name "x".
     init(_ ticket: LockTicket = LockTicket(), channel: String = "", ttl: Int64 = 1000) throws {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SystemEntropy()
         request = AcquireRequest(
             names: [try LockName("x")], owner: OwnerID(using: &generator), ttl: ttl, kind: .ticket(ticket))
         request.kind.ticket?.channel = channel

@@ -238,7 +238,7 @@ struct WaitingTests {
         let logger = Logger(label: "test", factory: { _ in handler })
         try await RedisTestServer.with { server in
             try await RedisLocks.with(.node(server.url), configuration: .patient, logger: logger) { locks in
-                try await whileWaiting(server, locks) { try await server.reconnect("pubsub") }
+                try await whileWaiting(server, locks) { try await server.reconnect("pubsub", awaiting: "job") }
             }
         }
         #expect(Self.failures(in: handler) == 0)
@@ -249,10 +249,10 @@ struct WaitingTests {
         try await withLocks { server, locks in
             var asked = 0
             try await whileWaiting(server, locks) {
-                try await server.reconnect(type)
+                try await server.reconnect(type, awaiting: "job")
                 asked = try server.commands()["evalsha", default: 0]
             }
-            // One look may have been under way.
+            // An acquire and a release. The renewal in `reconnect` may still cause one look.
             #expect(try server.commands()["evalsha", default: 0] - asked <= 3)
         }
     }

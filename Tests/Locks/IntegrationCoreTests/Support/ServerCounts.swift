@@ -2,10 +2,12 @@ import TestSupport
 
 /// Server queries and faults for the tests of waiting.
 extension RedisTestServer {
-    /// Kills the connections of one type, and waits until the server tracks the awaited name again.
-    func reconnect(_ type: String) async throws {
+    /// Kills the connections of one type, and waits until the client has registered the awaited name again.
+    func reconnect(_ type: String, awaiting name: String) async throws {
         let before = try trackingCount()
         try command("CLIENT", "KILL", "TYPE", type, "SKIPME", "yes")
+        // The server keeps the old registration until the key changes, and it would pass for the new one.
+        try command("PEXPIRE", name, "600000")
         try await waitUntil("tracking was turned on again") { try trackingCount() > before }
         try await waitUntilRegistered()
     }

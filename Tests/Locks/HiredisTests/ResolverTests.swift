@@ -38,6 +38,7 @@ struct ResolverTests {
     )
     func hangingLookup() async throws {
         let release = Gate()
+        let started = Gate()
         let lookups = Atomic<Int>(0)
         try await FakePeer.with {
             try $0.answerOnce("+fine\r\n")
@@ -47,6 +48,7 @@ struct ResolverTests {
                 "redis://slow.test:\(peer.port)", configuration,
                 lookup: { _ in
                     lookups.wrappingAdd(1, ordering: .relaxed)
+                    started.open()
                     release.waitBlocking()
                     return .success(["127.0.0.1"])
                 }
@@ -55,6 +57,7 @@ struct ResolverTests {
                 await client.keepConnected()
                 let reasons = await health.wait { $0.filter(\.isBackingOff).count >= 3 }.compactMap(\.reason)
                 #expect(reasons.allSatisfy { $0.code == .resolutionFailed })
+                await started.wait()
                 #expect(lookups.load(ordering: .relaxed) == 1)
                 release.open()
                 await health.wait { $0.contains(.ready) }

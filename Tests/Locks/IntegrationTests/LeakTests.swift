@@ -29,8 +29,9 @@ struct LeakTests {
                         return now.sockets <= before.sockets && now.otherDescriptors <= before.otherDescriptors + 8
                             && now.threads <= before.threads + 8
                     }
-                    let clients = try server.command("CLIENT", "LIST")
-                    #expect(!clients.contains("name=redis-locks"))
+                    try await waitUntil("the server has seen all connections close") {
+                        try !server.command("CLIENT", "LIST").contains("name=redis-locks")
+                    }
                 }
             }
         }

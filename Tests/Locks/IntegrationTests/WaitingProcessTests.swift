@@ -31,6 +31,7 @@ struct WaitingProcessTests {
                 try await waitUntil("a renewal is nearly due") { try server.remaining("x") < 11_500 }
                 try await waitUntil("the holder has renewed") { try server.remaining("x") > 12_500 }
                 try holder.process.kill()
+                try await waitUntil("all clients have registered again") { try server.registrationCount() >= 3 }
                 let asked = try await server.settledCount()
                 try await Task.sleep(for: .seconds(1))  // sleep: the test checks that no waiter polls
                 #expect(try server.commands()["evalsha", default: 0] == asked)

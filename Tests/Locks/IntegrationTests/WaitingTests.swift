@@ -30,14 +30,17 @@ struct WaitingTests {
     func expiry() async throws {
         try await withLocks { server, locks in
             try await locks.acquire("warm").release()
-            let before = try server.commands()["evalsha", default: 0]
-            // Time enough to be refused, and to be told of changes.
-            try server.command("SET", "job", "dead", "PX", "5000")
-            let lease = try await locks.acquire("job", wait: .upTo(.seconds(600)))
-            let asked = try server.commands()["evalsha", default: 0] - before
-            // Refused, registered, taken. The server may notice the expiry just before or just after our own clock.
-            #expect((3...4).contains(asked))
-            try await lease.release()
+            // Another waiter turns tracking on, because a waiter polls until then.
+            try await whileWaiting(server, locks) {
+                let before = try server.commands()["evalsha", default: 0]
+                // Time enough to be refused, and to be told of changes.
+                try server.command("SET", "other", "dead", "PX", "5000")
+                let lease = try await locks.acquire("other", wait: .upTo(.seconds(600)))
+                let asked = try server.commands()["evalsha", default: 0] - before
+                // Refused, registered, taken. The server may notice the expiry just before or just after our own clock.
+                #expect((3...4).contains(asked))
+                try await lease.release()
+            }
         }
     }
 
@@ -288,7 +291,8 @@ struct WaitingTests {
         try await withNodes(.init(count: 3)) { quorum, locks in
             for server in quorum.servers { try server.command("SET", "job", "foreign", "PX", "600000") }
             async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
-            // Two of three are enough, and the third need not be waited for.
+            try await waitUntil("all nodes track") { try await locks.engine.trackingNodeCount(for: "job") == 3 }
+            // The waiter does not register at a third node if two are enough.
             try await waitUntil("a majority tells") { try quorum.servers.count { try $0.registeredCount() > 0 } >= 2 }
             let told = try quorum.servers.filter { try $0.registeredCount() > 0 }
             try told[0].command("DEL", "job")

@@ -69,6 +69,11 @@ extension RedisLocks {
 }
 
 extension LockEngine {
+    /// How many nodes have client tracking set up for this name.
+    func trackingNodeCount(for name: String) throws -> Int {
+        try session?.context.nodes.watching([LockName(name)]).count ?? 0
+    }
+
     /// How many socket writes the current connections have made.
     var writeCount: Int {
         (session?.context.nodes.nodes ?? []).reduce(0) {

@@ -66,6 +66,8 @@ struct QuorumMessageTests {
     )
     func replyLost() async throws {
         try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
+            // With these tokens, a slow node has no reason to ask for a second round.
+            try quorum.setTokens(of: "x", to: [1, 1, 1])
             try await quorum.kill([2])
             quorum.proxies[0].set(.replies, .acquire, .cut)
             let error = try await refusal(locks)

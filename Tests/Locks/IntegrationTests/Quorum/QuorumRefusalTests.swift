@@ -217,6 +217,9 @@ struct QuorumRefusalTests {
                     #expect(error.code == .misconfigured && error.message.contains("grant the permissions"))
                     return
                 }
+                // The status waits for all nodes, so each has its lanes before a majority hurries ahead.
+                try await locks.acquire("seat:1").release()
+                _ = try await locks.status(of: "seat:1")
                 for _ in 0..<100 { try await locks.acquire("seat:1").release() }
                 _ = try await locks.status(of: "seat:1")
                 // Only the first lock, which creates the lanes, needs more than the script's short path.

@@ -41,6 +41,8 @@ struct QuorumVoteTests {
     func minorityDead(dead: [Int]) async throws {
         try await withNodes(.init(count: dead.count * 2 + 1, isProxied: true)) { quorum, locks in
             try await quorum.kill(dead)
+            // The lease renews early for a node that has missed the acquire, which would move its deadline.
+            for proxy in quorum.proxies { proxy.set(.replies, .extend, .hold) }
             let before = ContinuousClock.now
             let lease = try await locks.acquire("x")
             // Uses the last round's requests, because on a slow machine the first token may be over a second old when
@@ -51,6 +53,7 @@ struct QuorumVoteTests {
             let validity = RedisLocks.Configuration.patient.validity
             #expect(lease.deadline >= before + validity)
             #expect(lease.deadline <= first + validity, "validity must start before the first request")
+            for proxy in quorum.proxies { proxy.heal() }
             try await lease.release()
         }
     }
@@ -199,6 +202,8 @@ struct QuorumVoteTests {
         try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
             try quorum.setTokens(of: "x", to: [farAhead + 9, farAhead, farAhead])
             try await quorum.kill([2])
+            // A request on the old connection would fail at once, and end the attempt before node 0 has answered.
+            try await quorum.proxies[2].wait(for: "no connection") { $0.openConnections == 0 }
             let first = try #require(quorum.proxies[1].seen.requests.last).number + 1
             quorum.proxies[1].set(.requests) { $0.script == .acquire && $0.number > first ? .cut : .pass }
             let error = try await refusal(locks)

@@ -13,7 +13,7 @@ import Testing
 struct DemoTests {
     @Test(
         "demo --private starts nodes, shows that the lock survives the loss of a minority, and leaves no files behind")
-    func privateNodes() async throws {
+    func privateNodesInRealTime() async throws {
         try await withTemporaryDirectory { folder in
             // These settings of other servers would make the demo fail.
             let variables = ["TMPDIR": folder, "REDISLOCK_DURABLE": "true", "REDISLOCK_KEY_PREFIX": "*"]

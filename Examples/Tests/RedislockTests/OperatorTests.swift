@@ -141,7 +141,7 @@ struct OperatorTests {
     }
 
     @Test("demo shows contention, a freeze with a refused late write and a broken lock, without escape codes in a pipe")
-    func demo() async throws {
+    func demoInRealTime() async throws {
         try await RedisTestServer.with { server in
             let result = try await Tool.run("demo", "--node", server.url, "--seconds", "3")
             #expect(result.status == 0, "\(result.errors)")

@@ -129,15 +129,22 @@ struct QuorumOperatorTests {
     @Test("status shows all nodes side by side, and what the majority says, whatever one of them does")
     func table() async throws {
         try await Quorum.with(5) { quorum in
-            // The first lock makes the lanes in which the nodes keep tokens.
-            #expect(
-                try await Tool.run("run", "--key", "other", "--", "true", environment: quorum.environment).status == 0)
+            // The first lock makes the lanes in which the nodes keep tokens. It is held until slow nodes have them, too.
+            let first = try await Tool.run(
+                "run", "--key", "other", "--", "sh", "-c", "echo ready; exec sleep 600", environment: quorum.environment
+            ) { running, lines in
+                #expect(try await lines.next() == "ready")
+                try await waitUntil("all nodes have lanes") {
+                    try quorum.ask("EXISTS", "{redis-locks:lanes}:fence").allSatisfy { $0 == "1" }
+                }
+                try running.send(.terminate)
+            }
+            #expect(first.status == 143)
             let raise = """
                 for _, lane in ipairs(redis.call('ZRANGE', KEYS[1], 0, -1)) do redis.call('ZADD', KEYS[1], ARGV[1], lane) end
                 """
             for server in quorum.servers.prefix(3) {
                 try server.command("SET", "job", "somebody", "PX", "60000")
-                try await waitUntil("it has lanes") { try server.command("EXISTS", "{redis-locks:lanes}:fence") == "1" }
                 try server.command("EVAL", raise, "1", "{redis-locks:lanes}:fence", "1795476033000001")
             }
             try quorum.servers[3].command("DEL", "redis-locks:boot")

@@ -14,7 +14,9 @@ struct RemedyTests {
                 let hosts = "\(stray.sentinelAddresses),localhost:\(stray.sentinels[0].port),\(other.sentinelAddresses)"
                 try await waitUntil("the third Sentinel has responded in time") {
                     let result = try await Tool.ask("\(command) --key a", on: "redis+sentinel://\(hosts)/locks")
-                    guard result.errors.contains("names \(other.master.address) (epoch 0)") else { return false }
+                    // A warning that was written before that response cannot know of the disagreement.
+                    let firstLine = result.errorLines.first ?? ""
+                    guard firstLine.contains("names \(other.master.address) (epoch 0)") else { return false }
                     #expect(result.status == 69 && !result.errors.contains("--replicas"), "\(result)")
                     return true
                 }

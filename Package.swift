@@ -128,7 +128,9 @@ let package = Package(
         .target(
             name: "TestSupport", dependencies: ["Reactor", "Hiredis"], path: "Tests/Support/TestSupport",
             exclude: ["Standalone/ClockShim"]),
-        .target(name: "SuiteSupport", dependencies: ["RedisLocks"], path: "Tests/Support/SuiteSupport"),
+        .target(
+            name: "SuiteSupport", dependencies: ["RedisLocks"], path: "Tests/Support/SuiteSupport",
+            swiftSettings: [.define("ROOT_PACKAGE")]),
         .target(name: "HistoryChecking", dependencies: ["RedisLocks"], path: "Tests/Support/HistoryChecking"),
         .target(
             name: "ReservationStoreConformance",

@@ -86,7 +86,7 @@ public final class LockTestBed: Sendable {
             return [
                 RestartAwareNode(
                     servers[0].connect(), InMemoryRestartableServer(servers[0]), primary: nil, rules: rules,
-                    timeout: configuration.connectTimeout, timers: time)
+                    configuration: configuration, timers: time)
             ]
         }
         runtime.wallClock = { servers[0].trueMilliseconds + wallClock.offset.withLock { $0.milliseconds } }

@@ -363,6 +363,8 @@ extension RedisLocks {
         /// that risk and cannot set `maxmemory-policy noeviction` on the server.
         public var unsafeAllowEviction = false
 
+        package var fixedTimers: FixedTimers = FixedTimers()
+
         /// Creates a configuration in which every setting has its default value.
         public init() {}
     }

@@ -51,7 +51,9 @@ final class LockClient: Sendable {
         isShutDown.store(true, ordering: .relaxed)
         observer.finish()
         // The process may exit next. A test bed's clock would run on while a log handler works.
-        if !clock.isVirtual { await observer.waitUntilLogged(on: clock) }
+        if !clock.isVirtual {
+            await observer.waitUntilLogged(within: configuration.fixedTimers.closingTimeout, on: clock)
+        }
         if engine.runtime.endsReactor { await engine.runtime.reactor.stopAndWait() }
     }
 

@@ -243,10 +243,11 @@ package actor LockEngine {
             let endWait: (() -> Void)? = observeWait(for: session?.leases.names ?? [])
             await withCheckedContinuation { session?.whenReleased(within: configuration.shutdownGrace, $0.resume) }
             endWait?()
+            let timeout: Duration = configuration.fixedTimers.closingTimeout
             await withCheckedContinuation {
-                session?.context.nodes.writeBack(within: .seconds(1), completion: $0.resume)
+                session?.context.nodes.writeBack(within: timeout, completion: $0.resume)
             }
-            let deadline = runtime.timers.now + .seconds(1)
+            let deadline = runtime.timers.now + timeout
             await withCheckedContinuation { session?.context.nodes.close(deadline: deadline, completion: $0.resume) }
         }
         if case .closing(_, let callers) = state { for caller in callers { caller.resume() } }

@@ -20,13 +20,11 @@ final class Confirmer {
     /// Told when a `WAIT` has found too few.
     var onShortage: () -> Void = {}
 
-    /// Releases and refusals wait behind it.
-    private static let longestWait: Duration = .seconds(1)
-
     private let master: any ReplicatedMaster
     private let needed: Int
     private let timers: any TimerScheduler
     private let turns: any TurnScheduler
+    private let longestWait: Duration
     private var unanswered = 0
     private var unconfirmed: [Write] = []
     /// The most time that a write has had since the last `WAIT` was sent.
@@ -34,9 +32,13 @@ final class Confirmer {
     /// Whether a `WAIT` is planned or under way.
     private var isWaiting = false
 
-    init(_ master: any ReplicatedMaster, needed: Int, timers: any TimerScheduler, turns: any TurnScheduler) {
+    init(
+        _ master: any ReplicatedMaster, needed: Int, longestWait: Duration, timers: any TimerScheduler,
+        turns: any TurnScheduler
+    ) {
         self.master = master
         self.needed = needed
+        self.longestWait = longestWait
         self.timers = timers
         self.turns = turns
     }
@@ -70,7 +72,7 @@ final class Confirmer {
         isWaiting = unanswered > 0 || !unconfirmed.isEmpty
         guard isWaiting else { return }
         // Zero would mean for ever.
-        let timeout = min(max(patience * 2 / 3, .milliseconds(10)), Self.longestWait)
+        let timeout = min(max(patience * 2 / 3, .milliseconds(10)), longestWait)
         if unanswered == 0 { patience = .zero }
         master.waitForReplicas(needed, timeout: timeout) { [self] result in
             let batch = unconfirmed

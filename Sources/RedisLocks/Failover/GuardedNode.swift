@@ -20,7 +20,8 @@ package final class GuardedNode: MasterNode {
         self.node = node
         self.master = master
         self.rules = rules
-        confirmer = Confirmer(master, needed: rules.confirmations, timers: timers, turns: jobs)
+        confirmer = Confirmer(
+            master, needed: rules.confirmations, longestWait: rules.longestReplicaWait, timers: timers, turns: jobs)
         terms = TermKeeper(master, confirmer: confirmer, rules: rules, timers: timers, timeout: timeout)
         terms.onStatus = { [weak self] in self?.onEvent?(.guardStatus($0)) }
         confirmer.onShortage = { [weak self] in

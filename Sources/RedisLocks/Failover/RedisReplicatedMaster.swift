@@ -4,8 +4,6 @@ import Reactor
 /// The failover guard's commands, on the connection of one ``RedisLockNode``.
 final class RedisReplicatedMaster: ReplicatedMaster {
     private static let recordScript = RedisScript(source: LockScripts.recordTerm)
-    /// WAIT may time out late, because an idle server checks its blocked clients only ten times a second.
-    private static let waitMargin: Duration = .milliseconds(500)
 
     private let node: RedisLockNode
     private let reactor: Reactor
@@ -33,7 +31,8 @@ final class RedisReplicatedMaster: ReplicatedMaster {
 
     func waitForReplicas(_ count: Int, timeout: Duration, completion: @escaping (Result<Int, NodeFailure>) -> Void) {
         let wait = RedisCommand("WAIT", "\(count)", "\(timeout.milliseconds)")
-        let deadline = reactor.now + timeout + Self.waitMargin + (node.roundTrip?.recent ?? .zero) * 2
+        let margin: Duration = node.fixedTimers.replicaWaitMargin
+        let deadline = reactor.now + timeout + margin + (node.roundTrip?.recent ?? .zero) * 2
         // Writes that came behind this WAIT would have to wait for it, and then for another.
         node.batcher?.flush()
         node.connection.submit(wait, deadline: deadline) { [self] result in

@@ -6,6 +6,7 @@ package struct TermRules: Sendable, Equatable {
     package let confirmations: Int
     /// With more replicas than this, two masters could both get confirmations; `nil` if the guard only pauses.
     package let mostReplicas: Int?
+    let longestReplicaWait: Duration
     /// The time after which all previously granted leases have ended.
     package let pause: Duration
     /// Keys outlive their leases by this much: they expire at an instant, which a replica's clock may reach earlier.
@@ -42,6 +43,7 @@ package struct TermRules: Sendable, Equatable {
         pause = configuration.longestLeaseWithMargin
         clockSkew = configuration.maximumClockSkew
         asksReplicas = isDiscovered
+        longestReplicaWait = configuration.fixedTimers.longestReplicaWait
         needsTerm = configuration.takesLocks
         recordsTerms = configuration.takesLocks && configuration.recordsTerms
     }

@@ -11,6 +11,7 @@ final class ClientTracking {
     private let reactor: Reactor
     private let keyspace: Keyspace
     private let commands: RedisConnection
+    private let timeout: Duration
     private let subscriber: RedisSubscriber
     private let subscriberID: ClientID
     private var machine = TrackingStateMachine()
@@ -26,17 +27,16 @@ final class ClientTracking {
     /// How often a server that refused is asked again, and how long a subscription may be silent before a probe.
     private static let retryInterval: Duration = .seconds(10)
     private static let linger: Duration = .seconds(60)
-    private static let enableTimeout: Duration = .seconds(2)
-    private static let verificationTimeout: Duration = .seconds(2)
 
     /// - Parameter commands: the node's own connection.
     init(
         _ url: RedisURL, configuration: RedisConfiguration, keyspace: Keyspace, commands: RedisConnection,
-        reactor: Reactor
+        timeout: Duration, reactor: Reactor
     ) throws(RedisError) {
         self.reactor = reactor
         self.keyspace = keyspace
         self.commands = commands
+        self.timeout = timeout
         subscriberID = ClientID()
         subscriber = try RedisSubscriber(
             url: url, configuration: configuration, reactor: reactor, preamble: subscriberID.preamble(for: url),
@@ -130,7 +130,7 @@ final class ClientTracking {
             RedisCommand("SET", probe, "", "PX", "1000"),
             RedisCommand("DEL", probe),
         ]
-        commands.submit(setUp, deadline: reactor.now + Self.enableTimeout) { [weak self] replies in
+        commands.submit(setUp, deadline: reactor.now + timeout) { [weak self] replies in
             self?.handle(.enableAnswered(attempt: attempt, Self.result(of: replies)))
         }
     }
@@ -153,7 +153,7 @@ final class ClientTracking {
         let delay =
             switch timer {
             case .linger: Self.linger
-            case .verification: Self.verificationTimeout
+            case .verification: timeout
             case .retry: Self.retryInterval
             }
         timers[timer] = reactor.schedule(at: reactor.now + delay) { [weak self] in

@@ -15,6 +15,7 @@ struct NodeFactory: Sendable {
         self.configuration = configuration
         keyspace = Keyspace(try KeyPrefix(configuration.keyPrefix))
         connection.connectTimeout = configuration.connectTimeout
+        connection.stallBound = configuration.fixedTimers.stallBound
         connection.clientName = configuration.clientName
         connection.credentials = configuration.credentials.map(RedisLocks.Credentials.forConnections)
         connection.sentinelCredentials = configuration.sentinelCredentials.map(RedisLocks.Credentials.forConnections)
@@ -121,8 +122,7 @@ struct NodeFactory: Sendable {
         if let pauseRules {
             let server = RedisRestartableServer(node, takesLocks: configuration.takesLocks)
             return RestartAwareNode(
-                node, server, primary: server, rules: pauseRules, timeout: configuration.connectTimeout, timers: reactor
-            )
+                node, server, primary: server, rules: pauseRules, configuration: configuration, timers: reactor)
         }
         guard let rules else { return node }
         let replicated = RedisReplicatedMaster(node, rules: rules, shard: shard, reactor: reactor)

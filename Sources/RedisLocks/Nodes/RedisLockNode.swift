@@ -23,6 +23,7 @@ final class RedisLockNode: MasterNode {
     private let isGuarded: Bool
     private let isRestartAware: Bool
     let reactor: Reactor
+    let fixedTimers: FixedTimers
     private var readySince: Instant
     private var roleChecked: Instant
     private var history: ConnectionHistory = ConnectionHistory()
@@ -40,10 +41,6 @@ final class RedisLockNode: MasterNode {
     private var acceptsClaims: Bool = true
     var onChange: ((NodeChange) -> Void)?
 
-    /// A replica that has the key answers "held", not READONLY, and a replica in a cluster answers MOVED. While a
-    /// server answers so, we ask for its role this often.
-    private static let roleInterval: Duration = .seconds(5)
-
     /// The shortest interval between reconnects in search of a new master, while writes are not confirmed.
     private static let successorInterval: Duration = .seconds(1)
 
@@ -56,6 +53,7 @@ final class RedisLockNode: MasterNode {
         self.isGuarded = isGuarded
         self.isRestartAware = isRestartAware
         self.reactor = reactor
+        fixedTimers = configuration.fixedTimers
         server = FactsCell(keyspace)
         label = "\(identity.url)"
         isDurable = identity.isDurable
@@ -285,7 +283,7 @@ final class RedisLockNode: MasterNode {
         do throws(RedisError) {
             watch = try ClientTracking(
                 identity.url, configuration: connectionConfiguration, keyspace: keyspace, commands: connection,
-                reactor: reactor)
+                timeout: fixedTimers.notificationTimeout, reactor: reactor)
         } catch {
             onEvent?(.watchFailed(error.message))
             return
@@ -309,7 +307,7 @@ final class RedisLockNode: MasterNode {
         guard wakeChannel == nil, !isClosed else { return }
         wakeChannel = try? WakeChannel(
             identity.url, configuration: connectionConfiguration, keyspace: keyspace, commands: connection,
-            reactor: reactor)
+            timeout: fixedTimers.notificationTimeout, reactor: reactor)
         wakeChannel?.onChange = { change in self.onChange?(change) }
         wakeChannel?.onEvent = { event in self.onEvent?(event) }
     }
@@ -353,13 +351,11 @@ final class RedisLockNode: MasterNode {
         }
     }
 
-    /// This is short, because a silent connection is not replaced until its oldest request times out.
-    var probeDeadline: Instant { reactor.now + connectionConfiguration.stallBound / 4 }
+    var probeDeadline: Instant { reactor.now + fixedTimers.checkTimeout }
 
     private func checkRole() {
-        guard reactor.now - roleChecked >= Self.roleInterval, let command = server.facts.info.roleCommand else {
-            return
-        }
+        guard reactor.now - roleChecked >= fixedTimers.roleCheckInterval else { return }
+        guard let command = server.facts.info.roleCommand else { return }
         roleChecked = reactor.now
         connection.submit(command, deadline: probeDeadline) { result in
             guard case .success(let reply) = result, let role = ServerInfo([reply]).role, role != "master" else {

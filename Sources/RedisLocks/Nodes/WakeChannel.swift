@@ -8,12 +8,12 @@ final class WakeChannel {
     var onChange: ((NodeChange) -> Void)?
     var onEvent: ((NodeEvent) -> Void)?
 
-    private static let probeTimeout: Duration = .seconds(2)
     private static let retryInterval: Duration = .seconds(10)
 
     private let channel: String
     private let reactor: Reactor
     private let commands: RedisConnection
+    private let timeout: Duration
     private let subscriber: RedisSubscriber
     private var isSubscribed = false
     private var isFailureReported = false
@@ -25,10 +25,11 @@ final class WakeChannel {
     /// - Parameter commands: the node's own connection.
     init(
         _ url: RedisURL, configuration: RedisConfiguration, keyspace: Keyspace, commands: RedisConnection,
-        reactor: Reactor
+        timeout: Duration, reactor: Reactor
     ) throws(RedisError) {
         self.reactor = reactor
         self.commands = commands
+        self.timeout = timeout
         channel = keyspace.wakeChannel(.random(in: 0 ... .max))
         subscriber = try RedisSubscriber(url: url, configuration: configuration, reactor: reactor)
         _ = subscriber.subscribe(to: channel) { [weak self] in self?.receive($0) }
@@ -64,8 +65,7 @@ final class WakeChannel {
     private func probe() {
         guard isSubscribed else { return }
         let publish = RedisCommand("PUBLISH", channel, "")
-        commands.submit(publish, deadline: reactor.now + Self.probeTimeout) { [weak self] in self?.probed(try? $0.get())
-        }
+        commands.submit(publish, deadline: reactor.now + timeout) { [weak self] in self?.probed(try? $0.get()) }
     }
 
     private func probed(_ reply: RedisValue?) {

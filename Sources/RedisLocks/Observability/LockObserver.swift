@@ -60,8 +60,8 @@ final class LockObserver: Sendable {
     }
 
     /// Call this after ``finish()``. It gives up on a log handler that is stuck, but not if the task is cancelled.
-    func waitUntilLogged(on clock: RuntimeClock) async {
-        let timeout: Task<Void, Never> = Task { try? await clock.sleep(for: .seconds(1)) }
+    func waitUntilLogged(within limit: Duration, on clock: RuntimeClock) async {
+        let timeout: Task<Void, Never> = Task { try? await clock.sleep(for: limit) }
         Task { [reporter] in
             await reporter.value
             timeout.cancel()

@@ -35,11 +35,8 @@ package struct ReplicationReading: Sendable, Equatable {
 
 /// Leaves an old primary that stays up after a failover. Its only sign of that is a replica that is gone.
 final class ReplicaWatch {
-    private static let interval: Duration = .seconds(1)
-    /// A server may get its first replica later, as it does after each restart.
-    private static let intervalWithoutReplicas: Duration = .seconds(5)
-
     private let primary: any WatchedPrimary
+    private let fixedTimers: FixedTimers
     private let timers: any TimerScheduler
     /// Changes with each connection, so that answers about an earlier one are ignored.
     private var generation: Int = 0
@@ -47,8 +44,9 @@ final class ReplicaWatch {
     private var mostReplicas: Int = 0
     private var isAskingAddress: Bool = false
 
-    init(_ primary: any WatchedPrimary, timers: any TimerScheduler) {
+    init(_ primary: any WatchedPrimary, fixedTimers: FixedTimers, timers: any TimerScheduler) {
         self.primary = primary
+        self.fixedTimers = fixedTimers
         self.timers = timers
     }
 
@@ -65,7 +63,8 @@ final class ReplicaWatch {
     }
 
     private func planNext(hasHadReplicas: Bool) {
-        let interval: Duration = hasHadReplicas ? Self.interval : Self.intervalWithoutReplicas
+        let interval: Duration =
+            hasHadReplicas ? fixedTimers.replicaCheckInterval : fixedTimers.replicaCheckIntervalWithoutReplicas
         timer = timers.schedule(at: timers.now + interval) { [weak self] in self?.look(hasHadReplicas: hasHadReplicas) }
     }
 

@@ -28,17 +28,16 @@ package final class RestartAwareNode: MasterNode {
     private var leasesEnd: Instant
     private var permit: Permit?
 
-    /// - Parameter timeout: for each request that checks a server process.
     package init(
         _ node: any MasterNode, _ server: any RestartableServer, primary: (any WatchedPrimary)?, rules: PauseRules,
-        timeout: Duration, timers: any TimerScheduler
+        configuration: RedisLocks.Configuration, timers: any TimerScheduler
     ) {
         self.node = node
         self.server = server
         self.timers = timers
         leasesEnd = timers.now
-        check = ProcessCheck(server, rules: rules, timers: timers, timeout: timeout)
-        replicas = primary.map { ReplicaWatch($0, timers: timers) }
+        check = ProcessCheck(server, rules: rules, timers: timers, timeout: configuration.connectTimeout)
+        replicas = primary.map { ReplicaWatch($0, fixedTimers: configuration.fixedTimers, timers: timers) }
         check.onRecord = { [weak self] in
             self?.permit = nil
             self?.reportPause(self?.remainingPause)

@@ -18,14 +18,37 @@ package enum RealTime {
     }
 }
 
+// The other packages link to this file, and cannot see the library's fixed timers.
+#if ROOT_PACKAGE
+    extension FixedTimers {
+        /// A test that waits for a periodic check sets that check's interval itself.
+        package static var patient: FixedTimers {
+            var timers = FixedTimers()
+            timers.stallBound = .seconds(15)
+            timers.longestReplicaWait = .seconds(15)
+            timers.replicaWaitMargin = .seconds(15)
+            timers.replicaCheckInterval = .seconds(3_600)
+            timers.replicaCheckIntervalWithoutReplicas = .seconds(3_600)
+            timers.roleCheckInterval = .seconds(3_600)
+            timers.checkTimeout = .seconds(15)
+            timers.notificationTimeout = .seconds(15)
+            timers.closingTimeout = .seconds(15)
+            return timers
+        }
+    }
+#endif
+
 extension RedisLocks.Configuration {
-    /// The default of all fixtures. A machine that stalls for several seconds causes no timeout. The client repeats a
-    /// request only if the server leaves a background check ahead of it unanswered for 2 s.
+    /// The default of all fixtures. A machine that stalls for several seconds causes no timeout, and the client sends no
+    /// periodic checks that a test could count.
     package static var patient: RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration()
         configuration.ttl = .seconds(60)
         configuration.nodeTimeout = .seconds(15)
         configuration.connectTimeout = .seconds(20)
+        #if ROOT_PACKAGE
+            configuration.fixedTimers = .patient
+        #endif
         return configuration
     }
 
@@ -34,9 +57,16 @@ extension RedisLocks.Configuration {
 
     /// For tests that wait for a renewal, or for a request to time out.
     package static var renewing: RedisLocks.Configuration {
-        patient.with {
-            $0.ttl = RealTime.shortestPatientTTL
-            $0.nodeTimeout = .seconds(4)
+        patient.with { $0.ttl = RealTime.shortestPatientTTL }.timingOut(after: .seconds(4))
+    }
+
+    /// Sets the node timeout. As by default, a connection is replaced soon after a request on it has timed out.
+    package func timingOut(after timeout: Duration) -> RedisLocks.Configuration {
+        with { configuration in
+            configuration.nodeTimeout = timeout
+            #if ROOT_PACKAGE
+                configuration.fixedTimers.stallBound = max(timeout, FixedTimers().stallBound)
+            #endif
         }
     }
 
@@ -44,10 +74,9 @@ extension RedisLocks.Configuration {
     /// pauses, unless `maximumTTL` is given.
     package func lasting(_ ttl: Duration, maximumTTL: Duration? = nil) -> RedisLocks.Configuration {
         RealTime.expectMarked(ifShort: ttl)
-        return with {
+        return timingOut(after: ttl * 3 / 10).with {
             $0.ttl = ttl
             $0.maximumTTL = maximumTTL ?? ttl
-            $0.nodeTimeout = ttl * 3 / 10
         }
     }
 

@@ -39,7 +39,7 @@ final class FailoverClient: @unchecked Sendable {
             let address = SimulatedAddress(master, host, groups[0])
             guard let rules = PauseRules(configuration) else { return master }
             return RestartAwareNode(
-                master, address, primary: address, rules: rules, timeout: configuration.connectTimeout, timers: host)
+                master, address, primary: address, rules: rules, configuration: configuration, timers: host)
         }
         guard let rules = TermRules(configuration, isDiscovered: true) else { return master }
         return GuardedNode(

@@ -2,7 +2,7 @@ import Testing
 
 @testable import BenchKit
 
-@Suite struct CaptureTests {
+@Suite(.timeLimit(.minutes(5))) struct CaptureTests {
     private static let owner = String(repeating: "0f", count: 20)
 
     @Test func `a MONITOR line is parsed with all its escape sequences`() throws {

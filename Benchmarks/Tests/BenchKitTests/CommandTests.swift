@@ -5,7 +5,7 @@ import Testing
 
 @testable import BenchKit
 
-@Suite struct CommandTests {
+@Suite(.timeLimit(.minutes(5))) struct CommandTests {
     @Test func `without arguments, the default lock workloads run with five rounds of two seconds`() throws {
         let command = try BenchCommand.parse([])
         #expect(command.options == RunOptions(rounds: 5, seconds: 2))

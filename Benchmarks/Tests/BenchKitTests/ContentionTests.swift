@@ -3,7 +3,7 @@ import Testing
 @testable import BenchKit
 
 /// Tests the analysis of contests: who held the name, in which order, and whether holds overlapped.
-@Suite struct ContentionTests {
+@Suite(.timeLimit(.minutes(5))) struct ContentionTests {
     private static func hold(_ token: Int64, _ worker: Int64, _ began: UInt64, _ ended: UInt64) -> Hold {
         Hold(token: token, worker: worker, began: began, ended: ended)
     }

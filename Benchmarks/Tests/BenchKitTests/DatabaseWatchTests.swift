@@ -3,7 +3,7 @@ import Testing
 
 @testable import BenchKit
 
-@Suite struct DatabaseWatchTests {
+@Suite(.timeLimit(.minutes(5))) struct DatabaseWatchTests {
     /// The first session keeps the lock until the watch has taken a sample during a lock wait. The second session
     /// waits.
     private static let contend = """

@@ -5,7 +5,7 @@ import Testing
 @testable import BenchKit
 
 /// The server's time for acquires and for releases, on real servers.
-@Suite(.serialized) struct HalfTimesTests {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct HalfTimesTests {
     private static func times(_ commands: [LockCommands], _ servers: Servers) async throws -> HalfTimes {
         try await HalfTimes(of: commands, on: servers.endpoints, depth: 64, rounds: 1, prefix: "half:")
     }

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 /// Tests the harness as a program that is killed during a run.
-@Suite struct InterruptionTests {
+@Suite(.timeLimit(.minutes(5))) struct InterruptionTests {
     @Test func `killing the harness ends its child processes and removes its files`() async throws {
         try await RedisTestServer.with { server in
             try await withTemporaryDirectory { folder in

@@ -7,7 +7,7 @@ import Testing
 @testable import BenchKit
 
 /// Checks on a real server that pgbench does the same work as the library, so that the comparison is fair.
-@Suite(.serialized) struct PgbenchTests {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct PgbenchTests {
     /// Runs `body` with a server that logs every statement, a store on it, and pgbench with two connections.
     private static func with(
         _ body: (PostgreSQLTestCluster, PostgreSQLReservationStore, Pgbench) async throws -> Void

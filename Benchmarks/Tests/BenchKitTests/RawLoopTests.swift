@@ -6,7 +6,7 @@ import Testing
 @testable import BenchKit
 
 /// Checks on real servers that the baselines do the same work as the library, so that the comparison is fair.
-@Suite(.serialized) struct RawLoopTests {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct RawLoopTests {
     private static func contender(
         _ servers: Servers, _ commands: [LockCommands], depth: Int = 1, names: Int, half: RawContender.Half = .both,
         pairs: Int

@@ -7,7 +7,7 @@ import Testing
 
 @testable import BenchKit
 
-@Suite struct BookTests {
+@Suite(.timeLimit(.minutes(5))) struct BookTests {
     private static let (shirt, hat) = (Bucket.counted("shirt"), Bucket.counted("hat"))
 
     private static func reservation(_ lines: [Line], id: ReservationID = .make()) -> Reservation {
@@ -83,7 +83,7 @@ import Testing
     }
 }
 
-@Suite struct ReservationRowTests {
+@Suite(.timeLimit(.minutes(5))) struct ReservationRowTests {
     private static func tally(_ operations: Int, seconds: Double) -> Tally {
         var tally = Tally()
         for _ in 0..<operations { tally.succeeded(after: .milliseconds(2)) }
@@ -131,7 +131,7 @@ import Testing
     }
 }
 
-@Suite struct SituationTests {
+@Suite(.timeLimit(.minutes(5))) struct SituationTests {
     @Test func `with exponent 1 the first item is chosen twice as often as the second, and with 0 all equally`() {
         let skew = Skew(count: 2, exponent: 1)
         #expect(skew.index(at: 0.66) == 0 && skew.index(at: 0.67) == 1 && skew.index(at: 0.999) == 1)
@@ -171,7 +171,7 @@ import Testing
     }
 }
 
-@Suite struct WaitingRoomTests {
+@Suite(.timeLimit(.minutes(5))) struct WaitingRoomTests {
     @Test func `HTTP responses are parsed however their bytes are split`() {
         let text = "HTTP/1.1 202 Accepted\r\nContent-Length: 5\r\n\r\nhelloHTTP/1.1 204 No Content\r\n\r\n"
         var reader = HTTPReader()
@@ -215,7 +215,7 @@ import Testing
     }
 }
 
-@Suite struct BareSQLiteTests {
+@Suite(.timeLimit(.minutes(5))) struct BareSQLiteTests {
     @Test func `the holds of the SQLite baseline pass the store's audit`() async throws {
         let seconds = 0.1
         try await withTemporaryDirectory { folder in

@@ -4,7 +4,7 @@ import Testing
 
 @testable import BenchKit
 
-@Suite struct RoundTests {
+@Suite(.timeLimit(.minutes(5))) struct RoundTests {
     /// Records which contender ran, and for how long.
     private final class Log: Sendable {
         let turns = Mutex<[(name: String, seconds: Double)]>([])

@@ -5,7 +5,7 @@ import Testing
 @testable import BenchKit
 
 /// The stage of the reservation workloads, with both stores and a waiting line on each.
-@Suite(.serialized) struct StageTests {
+@Suite(.serialized, .timeLimit(.minutes(5))) struct StageTests {
     private static func context(_ servers: Servers) -> Context {
         Context(options: .quick, servers: servers, progress: Progress(workloads: 1))
     }

@@ -9,7 +9,7 @@ import Testing
     import Glibc
 #endif
 
-@Suite("The supervision of a command")
+@Suite("The supervision of a command", .timeLimit(.minutes(5)))
 struct SupervisionTests {
     private static func running() -> Supervision {
         var machine = Supervision()

@@ -4,7 +4,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("Buying over HTTP")
+@Suite("Buying over HTTP", .timeLimit(.minutes(5)))
 struct BuyingTests {
     @Test(
         "A seat can be held, confirmed and returned, and each response reports its state", arguments: StoreKind.allCases

@@ -13,7 +13,7 @@ import Testing
     import SystemPackage
 #endif
 
-@Suite("The subcommands of reservation-service")
+@Suite("The subcommands of reservation-service", .timeLimit(.minutes(5)))
 struct CommandTests {
     /// Tests must not use any real servers that the environment names.
     private static let environment = Environment.inherit.updating([

@@ -1,7 +1,7 @@
 import ReservationServiceKit
 import Testing
 
-@Suite("Admission by waiting time")
+@Suite("Admission by waiting time", .timeLimit(.minutes(5)))
 struct BacklogTests {
     private let backlog = Backlog(maximumWait: .seconds(1))
     private let start = ContinuousClock.now

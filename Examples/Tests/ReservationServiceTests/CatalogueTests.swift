@@ -6,7 +6,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("The service's catalogue follows the store")
+@Suite("The service's catalogue follows the store", .timeLimit(.minutes(5)))
 struct CatalogueTests {
     @Test("After an import takes an item off sale, a repeated request is replayed and a new one is refused")
     func repeatedAfterImport() async throws {

@@ -3,7 +3,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("Holds that expire, over HTTP")
+@Suite("Holds that expire, over HTTP", .timeLimit(.minutes(5)))
 struct ExpiryTests {
     @Test("An expired hold cannot be confirmed, and another buyer can reserve its seat", arguments: StoreKind.allCases)
     func expiryInRealTime(kind: StoreKind) async throws {

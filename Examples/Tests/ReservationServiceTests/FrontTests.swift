@@ -8,7 +8,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("Admission, limits and logging of all requests")
+@Suite("Admission, limits and logging of all requests", .timeLimit(.minutes(5)))
 struct FrontTests {
     private static let poster = "{\"item\":\"poster\"}"
 

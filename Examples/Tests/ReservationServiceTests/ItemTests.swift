@@ -4,7 +4,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("Items and their live events")
+@Suite("Items and their live events", .timeLimit(.minutes(5)))
 struct ItemTests {
     @Test(
         "A request with the current ETag gets 304, and a change of stock gives a new ETag",

@@ -6,7 +6,7 @@ import Subprocess
 import TestSupport
 import Testing
 
-@Suite("The HTTP client of the rush load test")
+@Suite("The HTTP client of the rush load test", .timeLimit(.minutes(5)))
 struct KeptConnectionsTests {
     /// Runs a server that answers with the client's port. After /last it closes the connection at the next request, and
     /// it never answers /never.

@@ -16,7 +16,7 @@ extension TestService {
     }
 }
 
-@Suite("A line over HTTP")
+@Suite("A line over HTTP", .timeLimit(.minutes(5)))
 final class LineTests: Sendable {
     private static let one = "{\"item\":\"drop-queued\"}"
 

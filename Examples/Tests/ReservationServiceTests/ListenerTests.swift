@@ -4,7 +4,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("Listeners and connections")
+@Suite("Listeners and connections", .timeLimit(.minutes(5)))
 struct ListenerTests {
     @Test("An item's event stream sends heartbeats while nothing changes")
     func heartbeat() async throws {

@@ -12,7 +12,7 @@ import Testing
     import SystemPackage
 #endif
 
-@Suite("Long results are never truncated silently")
+@Suite("Long results are never truncated silently", .timeLimit(.minutes(5)))
 struct LongReadTests {
     /// The hall needs one page more than the library returns at once. Its seats are inserted without ledger entries,
     /// which is much faster. The demonstration's own seats sort after them.

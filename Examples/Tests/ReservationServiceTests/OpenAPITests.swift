@@ -7,7 +7,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("The OpenAPI document")
+@Suite("The OpenAPI document", .timeLimit(.minutes(5)))
 struct OpenAPITests {
     private static func document() throws -> [String: Any] {
         try #require(

@@ -7,7 +7,7 @@ import Subprocess
 import TestSupport
 import Testing
 
-@Suite("Operating the service")
+@Suite("Operating the service", .timeLimit(.minutes(5)))
 struct OperatingTests {
     @Test("The operator's routes are disabled if the admin token is missing or empty", arguments: [nil, ""])
     func offByDefault(token: String?) async throws {

@@ -4,7 +4,7 @@ import Reservations
 import ServiceSupport
 import Testing
 
-@Suite("The operator and the buyers' reservations")
+@Suite("The operator and the buyers' reservations", .timeLimit(.minutes(5)))
 struct OperatorOrderTests {
     @Test("Operator actions need a reason, which the ledger records, and reservations can be searched and exported")
     func actions() async throws {

@@ -5,7 +5,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Parts of the service")
+@Suite("Parts of the service", .timeLimit(.minutes(5)))
 struct PartTests {
     @Test("The rate limiter refills a caller's tokens over time, and a new caller starts with a full burst")
     func rateLimiter() throws {

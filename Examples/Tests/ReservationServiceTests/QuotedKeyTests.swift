@@ -6,7 +6,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("An Idempotency-Key in quotes")
+@Suite("An Idempotency-Key in quotes", .timeLimit(.minutes(5)))
 struct QuotedKeyTests {
     private static let poster = "{\"item\":\"poster\"}"
     private static let stock = "/v1/admin/items/poster/stock"

@@ -4,7 +4,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("A store with real stock")
+@Suite("A store with real stock", .timeLimit(.minutes(5)))
 struct RealStoreTests {
     @Test("From the moment of an import, visitors confirm and return only if that is allowed", arguments: [nil, true])
     func confirming(choice: Bool?) async throws {

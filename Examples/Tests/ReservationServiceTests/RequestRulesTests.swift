@@ -6,7 +6,7 @@ import Subprocess
 import TestSupport
 import Testing
 
-@Suite("Validation and security of requests")
+@Suite("Validation and security of requests", .timeLimit(.minutes(5)))
 struct RequestRulesTests {
     @Test(
         "A request without a key, with malformed JSON or with invalid values is refused, and the error points to the flaw"

@@ -4,7 +4,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("The rush load test")
+@Suite("The rush load test", .timeLimit(.minutes(5)))
 struct RushTests {
     @Test(
         "Under every strategy, a rush sells each unit exactly once", arguments: StoreKind.allCases,

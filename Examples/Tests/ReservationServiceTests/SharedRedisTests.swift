@@ -7,7 +7,7 @@ import ServiceSupport
 import TestSupport
 import Testing
 
-@Suite("Services with different stores on one Redis")
+@Suite("Services with different stores on one Redis", .timeLimit(.minutes(5)))
 struct SharedRedisTests {
     /// Runs `body` once the first service owns all its waiting lines.
     private static func withFirst(

@@ -222,7 +222,7 @@ import Testing
         }
     }
 #else
-    @Suite("Encrypted connections")
+    @Suite("Encrypted connections", .timeLimit(.minutes(5)))
     struct TLSTests {
         @Test("In a build without TLS, rediss:// is refused with an error that names the TLS trait")
         func refusal() {

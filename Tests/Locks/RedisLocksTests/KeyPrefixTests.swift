@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Key prefixes")
+@Suite("Key prefixes", .timeLimit(.minutes(5)))
 struct KeyPrefixTests {
     @Test(
         "An ordinary prefix is accepted",

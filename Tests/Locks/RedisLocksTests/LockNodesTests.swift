@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("Validation of LockNodes")
+@Suite("Validation of LockNodes", .timeLimit(.minutes(5)))
 struct LockNodesTests {
     /// Different servers, all at a closed port on loopback.
     static func closed(_ count: Int) -> [String] { (1...count).map { "redis://127.0.0.\($0):1" } }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedisLocks
 
-@Suite("The state machine of client tracking")
+@Suite("The state machine of client tracking", .timeLimit(.minutes(5)))
 struct TrackingStateMachineTests {
     typealias Event = TrackingStateMachine.Event
     typealias Action = TrackingStateMachine.Action

@@ -5,7 +5,7 @@ import TestSupport
 
 @testable import Simulator
 
-@Suite("The machinery of the simulation")
+@Suite("The machinery of the simulation", .timeLimit(.minutes(5)))
 struct MachineryTests {
     @Test("Events come in the order of their times, whatever the order in which they were planned")
     func queue() {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ReservationsPostgreSQL
 
-@Suite("Connection options")
+@Suite("Connection options", .timeLimit(.minutes(5)))
 struct ConnectionOptionsTests {
     private func keywords(_ url: String, _ resolved: [String: [String]] = [:]) throws -> [String: String] {
         let options = try ConnectionOptions(url)

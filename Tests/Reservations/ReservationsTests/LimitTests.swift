@@ -1,7 +1,7 @@
 import Reservations
 import Testing
 
-@Suite("Limits")
+@Suite("Limits", .timeLimit(.minutes(5)))
 struct LimitTests {
     private let shirt = Bucket.counted("shirt")
 

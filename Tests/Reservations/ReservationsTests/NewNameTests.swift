@@ -2,7 +2,7 @@ import Reservations
 import ReservationsSupport
 import Testing
 
-@Suite("Names of new buckets")
+@Suite("Names of new buckets", .timeLimit(.minutes(5)))
 struct NewNameTests {
     private let store = InMemoryReservationStore()
 

@@ -4,7 +4,7 @@ import Reservations
 import Synchronization
 import Testing
 
-@Suite("An order's history in a user's own store")
+@Suite("An order's history in a user's own store", .timeLimit(.minutes(5)))
 struct OwnStoreHistoryTests {
     /// Has only the required calls, and links no reservations.
     private struct PlainStore: StoreWrapper {

@@ -2,7 +2,7 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-@Suite("A refusal speaks of what the buyer has asked for")
+@Suite("A refusal speaks of what the buyer has asked for", .timeLimit(.minutes(5)))
 struct RequestSentenceTests {
     private func shirts(_ count: Int) -> [Line] { [Line(.counted("shirt"), quantity: count)] }
 

@@ -3,7 +3,7 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("Choosing the best seats")
+@Suite("Choosing the best seats", .timeLimit(.minutes(5)))
 struct SeatChoiceTests {
     private func service(_ levels: [StockLevel]) async throws -> ReservationService {
         var configuration = ReservationService.Configuration()

@@ -3,7 +3,7 @@ import Reactor
 import Reservations
 import Testing
 
-@Suite("Error sentences for buyers")
+@Suite("Error sentences for buyers", .timeLimit(.minutes(5)))
 struct SentenceTests {
     typealias Shortfall = ReservationError.Shortfall
 

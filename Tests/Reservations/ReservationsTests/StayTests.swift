@@ -2,7 +2,7 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-@Suite("A stay from its arrival to its departure")
+@Suite("A stay from its arrival to its departure", .timeLimit(.minutes(5)))
 struct StayTests {
     @Test(
         "The night of the departure is not part of the stay",

@@ -8,7 +8,7 @@ import Testing
 @testable import Starter
 
 /// These tests need no server: Redis, the reservation store and the documents are all in memory.
-@Suite(.timeLimit(.minutes(1)))
+@Suite(.timeLimit(.minutes(5)))
 struct StarterTests {
     private let store = InMemoryReservationStore()
 

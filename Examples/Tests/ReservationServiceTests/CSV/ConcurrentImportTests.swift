@@ -3,7 +3,7 @@ import Testing
 
 @testable import ReservationServiceKit
 
-@Suite("An import beside another one, or after a lost response")
+@Suite("An import beside another one, or after a lost response", .timeLimit(.minutes(5)))
 struct ConcurrentImportTests {
     /// Imports `other` after `text` has been compared with the store, and before it is written.
     private func load(_ text: String, meanwhile other: String, into shop: TestShop) async throws {

@@ -2,7 +2,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Importing the layout of a hall")
+@Suite("Importing the layout of a hall", .timeLimit(.minutes(5)))
 struct LayoutImportTests {
     private static let header = "item,section,row,seat\n"
     private static let hall = header + "g,Stalls,A,1\ng,Stalls,A,2\ng,Stalls,B,1\ng,Balcony,A,1\n"

@@ -3,7 +3,7 @@ import Reservations
 import TestSupport
 import Testing
 
-@Suite("Random halls and stock")
+@Suite("Random halls and stock", .timeLimit(.minutes(5)))
 struct RandomStockTests {
     /// Generates sections with and without names and rows, and rows with gaps or only odd numbers. The last column is
     /// one that the import must ignore.

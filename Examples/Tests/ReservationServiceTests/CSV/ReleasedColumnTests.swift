@@ -4,7 +4,7 @@ import Testing
 
 @testable import ReservationServiceKit
 
-@Suite("Compatibility of the CSV files with released versions")
+@Suite("Compatibility of the CSV files with released versions", .timeLimit(.minutes(5)))
 struct ReleasedColumnTests {
     @Test("The import still accepts every released column")
     func imported() throws {

@@ -2,7 +2,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Reservations as CSV")
+@Suite("Reservations as CSV", .timeLimit(.minutes(5)))
 struct ReservationExportTests {
     @Test(
         "Text that a spreadsheet would evaluate or convert is prefixed with an apostrophe",

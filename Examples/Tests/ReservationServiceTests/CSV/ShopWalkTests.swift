@@ -4,7 +4,7 @@ import Subprocess
 import TestSupport
 import Testing
 
-@Suite("Import and export in a shell")
+@Suite("Import and export in a shell", .timeLimit(.minutes(5)))
 struct ShopWalkTests {
     /// Runs the script in an empty folder, ignoring servers and proxies in the environment. Returns its output.
     private func shell(_ script: String, store: String = "") async throws -> String {

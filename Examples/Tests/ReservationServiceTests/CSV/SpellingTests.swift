@@ -2,7 +2,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Ids that have been through a spreadsheet")
+@Suite("Ids that have been through a spreadsheet", .timeLimit(.minutes(5)))
 struct SpellingTests {
     private static let similar = StockImport.Options(allowsSimilarIDs: true)
     private static let conversions: [(String, String)] = [

@@ -2,7 +2,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Importing an export of stock that has been sold or closed")
+@Suite("Importing an export of stock that has been sold or closed", .timeLimit(.minutes(5)))
 struct StockExportTests {
     private let shop: TestShop
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ReservationServiceKit
 
-@Suite("A stock file as people save it")
+@Suite("A stock file as people save it", .timeLimit(.minutes(5)))
 struct StockFileTests {
     private static let clean = "item,seat,night,capacity\n공연,1A,,\nshirt,,,1500\nroom,,2031-03-04,8\n"
     private static let levels = [

@@ -2,7 +2,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Importing into a store that has stock")
+@Suite("Importing into a store that has stock", .timeLimit(.minutes(5)))
 struct StockImportTests {
     private static let stock = "item,name,seat,capacity,limit,strategy\ngala,Gala,1A,,4,Atomic\ngala,,1B\nshirt,,,5"
 

@@ -2,7 +2,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Importing stock counts, and files from other shop systems")
+@Suite("Importing stock counts, and files from other shop systems", .timeLimit(.minutes(5)))
 struct StocktakeTests {
     private static let wooCommerce = """
         ID,Type,SKU,Name,Published,Date sale price starts,In stock?,Stock,Low stock amount,Download limit,Download expiry days

@@ -3,7 +3,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Importing windows of sale")
+@Suite("Importing windows of sale", .timeLimit(.minutes(5)))
 struct WindowImportTests {
     private func shop(in zone: String? = "Europe/Berlin") async throws -> TestShop {
         var shop = try await TestShop()

@@ -2,7 +2,7 @@ import ReservationServiceKit
 import Reservations
 import Testing
 
-@Suite("Files that would sell wrongly if the import guessed")
+@Suite("Files that would sell wrongly if the import guessed", .timeLimit(.minutes(5)))
 struct WrongSaleTests {
     @Test(
         "A near miss of a title whose cells would change the sale is refused until it is mapped or ignored",

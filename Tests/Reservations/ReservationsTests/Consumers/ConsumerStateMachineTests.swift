@@ -4,7 +4,7 @@ import Testing
 
 @testable import Reservations
 
-@Suite("What a consumer's leader does next")
+@Suite("What a consumer's leader does next", .timeLimit(.minutes(5)))
 struct ConsumerStateMachineTests {
     /// A machine that has taken over at the bookmark 0, on a feed whose events have the cursors 1 and 2.
     private struct Leader {

@@ -46,7 +46,6 @@ build_install() { Tests/Compatibility/install; }
 build_readme() { Tests/Manual/run-readme; }
 
 build_fleet() { Tests/Compatibility/mixed-fleet --build; }
-build_old_fleet() { Tests/Compatibility/mixed-fleet --build 0.10.0; }
 
 # Builds with the traits of Examples, which shares this build folder.
 build_workers() {

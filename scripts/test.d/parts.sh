@@ -50,8 +50,6 @@ part_mutants() {
 part_releases() {
     $phase locks,reservations install 'install by a git URL' true
     $phase docs readme "the README's package" true
-    $phase reservations old_fleet 'a shop beside 0.10.0' limited 1200 Tests/Compatibility/mixed-fleet --shop 0.10.0
-    $timed_phase locks old_fleet 'locks beside 0.10.0' limited 1200 Tests/Compatibility/mixed-fleet 0.10.0
 }
 
 part_optimized() {

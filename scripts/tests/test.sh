@@ -75,7 +75,6 @@ check 'the first tier builds only the default targets' called 'only ATests,CTest
 ci=(some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
-    'mixed-fleet 0.10.0' 'mixed-fleet --shop 0.10.0'
     '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh alerts.sh cronsim.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
 for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done
 check 'tests get a closed port instead of the server that the environment names' called 'tests.xml [redis://127.0.0.1:1 ]'

@@ -9,7 +9,7 @@ import TestSupport
 /// for each increment, and `handed-off COUNT` whenever that count has grown. A reader writes `read TOKEN` and `holders
 /// COUNT` instead, and a job adds `ran OCCURRENCE`.
 ///
-/// Tests/Compatibility/mixed-fleet also builds this file against the latest release and against 0.10.0.
+/// Tests/Compatibility/mixed-fleet also builds this file against the latest release.
 struct Contending {
     private let mode: String
     private let client: Client

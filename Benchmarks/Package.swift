@@ -36,11 +36,8 @@ let package = Package(
             packageAccess: false,
             swiftSettings: [.unsafeFlags(["-package-name", rootPackageName])]
         ),
-        // The root package's fixtures are not products, so these folders are symbolic links to them.
+        // The root package's fixtures are not products, so this folder is a symbolic link to them.
         .target(name: "TestSupport", path: "Tests/TestSupport", exclude: ["ClockShim"]),
-        .target(
-            name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
-            path: "Tests/SuiteSupport"),
         .target(
             name: "BenchKit",
             dependencies: [
@@ -75,7 +72,7 @@ let package = Package(
         .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
         .testTarget(
             name: "BenchKitTests",
-            dependencies: ["BenchKit", "CRawRedis", "CTestDefaults", "StoreStatements", "SuiteSupport", "TestSupport"]),
+            dependencies: ["BenchKit", "CRawRedis", "CTestDefaults", "StoreStatements", "TestSupport"]),
     ],
     swiftLanguageModes: [.v6]
 )

@@ -34,7 +34,7 @@ unit_phases() {
     $phase service examples_unit 'the service without servers' \
         patient_tests Examples --filter '\.(StockFile|ReservationExport|ReleasedColumn|Part|Backlog)Tests/'
     $phase bench benchmarks 'the harness without servers' \
-        patient_tests Benchmarks --filter '\.(Report|Sample|Statistics|ReleasedBench)Tests/'
+        patient_tests Benchmarks --filter '\.(Report|Sample|Statistics)Tests/'
     $phase docs libraries 'the manual' scripts/check-readme
 }
 

@@ -51,7 +51,7 @@ mkdir -p "$4/bin"
 for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$program"; done
 FAKE
 chmod +x "$work"/bin/*
-for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/{some,released-flags}.sh,test.d/{alembic,alerts,cronsim,browser,openapi,bench,fresh-system}.sh} \
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh,test.d/{alembic,alerts,cronsim,browser,openapi,bench,fresh-system}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{mixed-fleet,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
     {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
@@ -73,7 +73,7 @@ REDIS_LOCKS_TESTS=all REDISLOCK_NODES=exported PGSSLMODE=require check 'scripts/
 for call in '^(ATests|LongTests|BTests)' '^(CTests)' 'only RedislockCoreTests,'; do check "the first tier runs $call" called "$call"; done
 check 'the first tier builds only the default targets' called 'only ATests,CTests, ['
 ci=(some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
-    check-docs check-readme released-flags.sh 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
+    check-docs check-readme 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
 full=('--traits TLS' sanitize=address 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh alerts.sh cronsim.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
 for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done

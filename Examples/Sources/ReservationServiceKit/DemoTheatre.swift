@@ -45,7 +45,9 @@ package struct DemoTheatre: Sendable {
                     let holder = "demo-party-\(party)"
                     var best = BestSeats(Self.id, count: 2 + party % 4)
                     best.avoidsSingles = true
-                    let hold = try await service.reserve(best: best, for: holder, key: "best")
+                    let hold = try await outlastingStalls { [best] in
+                        try await service.reserve(best: best, for: holder, key: "best")
+                    }
                     return try await service.confirm(hold.id, for: holder).lines.map(\.bucket.label)
                 }
             }

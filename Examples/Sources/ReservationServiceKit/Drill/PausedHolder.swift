@@ -38,6 +38,8 @@ package struct PausedHolder: Sendable {
         try await RedisLocks.with(nodes.lockNodes, configuration: configuration, logger: .silent) { locks in
             var options = Strategy.LockOptions()
             options.ttl = Self.leaseTime
+            // This also lengthens the call's time limit, which goes on running while the process is suspended.
+            options.wait = .upTo(.seconds(60))
             options.prefix = prefix
             var settings = ReservationService.Configuration()
             settings.strategy = .locked(locks, options: options)
@@ -46,7 +48,9 @@ package struct PausedHolder: Sendable {
             let notes = RequestNotes()
             let holder = "drill-\(UUID().uuidString)"
             let held = try await RequestNotes.$current.withValue(notes) {
-                try await service.reserve([Line(.counted(item))], for: holder, key: "drill")
+                try await outlastingStalls {
+                    try await service.reserve([Line(.counted(item))], for: holder, key: "drill")
+                }
             }
             try await service.cancel(held.id, for: holder)
             Console.print("HELD \(notes.values.fencingToken ?? 0) \(notes.values.staleFences)")

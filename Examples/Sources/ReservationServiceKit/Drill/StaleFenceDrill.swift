@@ -87,7 +87,9 @@ package struct StaleFenceDrill: Sendable {
         let notes = RequestNotes()
         let holder = "drill-\(UUID().uuidString)"
         let held = try await RequestNotes.$current.withValue(notes) {
-            try await shop.service.reserve([Line(.counted(item))], for: holder, key: "drill")
+            try await outlastingStalls {
+                try await shop.service.reserve([Line(.counted(item))], for: holder, key: "drill")
+            }
         }
         try await shop.service.cancel(held.id, for: holder)
         return notes.values.fencingToken ?? 0

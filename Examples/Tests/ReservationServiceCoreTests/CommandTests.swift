@@ -129,9 +129,8 @@ struct CommandTests {
             defer { removeRecursively(folder) }
             // Loopback on an interface that does not exist: the C library refuses it without asking a name service.
             let host = "::1%nowhere"
-            let result = try await run([
-                "serve", "--host", host, "--port", "0", "--store", "sqlite:\(folder)/r.sqlite",
-            ])
+            let result = try await run(
+                ["serve", "--host", host, "--port", "0", "--store", "sqlite:\(folder)/r.sqlite"] + Program.patience)
             #expect(result.status == .exited(64))
             #expect(result.errors.contains("cannot listen on \(host)"), "\(result.errors)")
         }
@@ -144,10 +143,11 @@ struct CommandTests {
 
     @Test("The demonstration sells each unit once, and shows a stale write being refused")
     func demonstration() async throws {
-        let result = try await run([
+        let demo = [
             "demo", "--once", "--host", Self.otherHost, "--port", "0", "--buyers", "80", "--units", "10", "--log-level",
             "critical", "--strategy", "locked",
-        ])
+        ]
+        let result = try await run(demo + Program.patience)
         #expect(result.status == .exited(0), "\(result.errors)")
         #expect(result.output.contains("stale fences refused: 1"))
         #expect(result.output.contains("oversell 0, lost 0, duplicates 0"))
@@ -155,9 +155,9 @@ struct CommandTests {
 
     @Test("The demonstration pauses no lock holder under a strategy without locks")
     func demonstrationWithoutLock() async throws {
-        let result = try await run([
-            "demo", "--once", "--port", "0", "--buyers", "2", "--units", "1", "--strategy", "atomic",
-        ])
+        let result = try await run(
+            ["demo", "--once", "--port", "0", "--buyers", "2", "--units", "1", "--strategy", "atomic"]
+                + Program.patience)
         #expect(result.status == .exited(0), "\(result.errors)")
         #expect(!result.output.contains("stale fences refused: 1"))
         #expect(result.output.contains("oversell 0, lost 0, duplicates 0"))
@@ -200,8 +200,7 @@ struct CommandTests {
         let http = WebClient()
         defer { http.close() }
         let status = try await serve(["--log-level", "info", "--rate", "100000"]) { url in
-            var request = WebClient.Request(.POST, "\(url)/v1/sessions")
-            request.patience = .seconds(20)
+            let request = WebClient.Request(.POST, "\(url)/v1/sessions")
             // Each request is logged, and a pipe holds about 300 log lines.
             for _ in 0..<600 {
                 let status = try await http.send(request).head.status

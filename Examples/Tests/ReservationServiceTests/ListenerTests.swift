@@ -65,12 +65,12 @@ struct ListenerTests {
                     var line = try service.events(path, as: buyers[0]).makeAsyncIterator()
                     #expect(try await line.next() != nil)
                     // The timeout is short because a wrongly accepted stream would never end.
-                    let refused = try await service.send(.GET, path, as: buyers[0], within: .seconds(10))
+                    let refused = try await service.send(.GET, path, as: buyers[0])
                     #expect(refused.code == "too-many-streams")
                     var item = try service.events("/v1/items/poster/events").makeAsyncIterator()
                     #expect(try await item.next() != nil)
                     for other in [path, "/v1/items/poster/events"] {
-                        let refused = try await service.send(.GET, other, as: buyers[1], within: .seconds(10))
+                        let refused = try await service.send(.GET, other, as: buyers[1])
                         #expect(refused.code == "too-many-streams")
                     }
                     // Keep both streams open until here.

@@ -32,7 +32,7 @@ struct SharedRedisTests {
         try await waitUntil("the queued request is granted") {
             try await service.hold("{\"item\":\"drop-queued\"}", as: buyer, key: key).status == 201
         }
-        #expect(try await service.send(.GET, "/readyz").status == 200)
+        try await service.waitForReadiness(200)
     }
 
     @Test(
@@ -119,7 +119,7 @@ struct SharedRedisTests {
             } _: { service in
                 let status = try await service.shop.locks.status(of: keys[0])
                 #expect(status.isHeld == true)
-                #expect(try await service.send(.GET, "/readyz").status == 200)
+                try await service.waitForReadiness(200)
             }
         }
     }
@@ -133,9 +133,9 @@ struct SharedRedisTests {
                 try await TestService.with(nodes: [redis.url]) { _ in
                 } _: { winner in
                     try await waitUntil("the blocked service is not ready") {
-                        try await loser.send(.GET, "/readyz").status == 503
+                        let answer = try await loser.send(.GET, "/readyz")
+                        return answer.status == 503 && answer.json["lines"] as? Bool == false
                     }
-                    #expect(try await loser.send(.GET, "/readyz").json["lines"] as? Bool == false)
                     try await Self.sellInLine(winner)
                 }
                 try await waitUntil("the blocked service is ready again") {

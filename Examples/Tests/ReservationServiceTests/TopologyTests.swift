@@ -58,10 +58,6 @@ struct TopologyTests {
 }
 
 extension TestService {
-    fileprivate func waitForReadiness(_ status: Int) async throws {
-        try await waitUntil("/readyz answers \(status)") { try await send(.GET, "/readyz").status == status }
-    }
-
     /// Repeats the request while the status is 503, and returns the final status.
     fileprivate func verdict(onSeats seats: [String]) async throws -> Int {
         let (lines, buyer) = (seats.map { "{\"item\":\"concert\",\"seat\":\"\($0)\"}" }, Buyer())

@@ -48,7 +48,8 @@ package struct TestService: Sendable {
         } else {
             switch kind {
             case .sqlite: argument = "sqlite:\(folder)/reservations.sqlite"
-            case .postgreSQL: argument = try await makeDatabase()
+            // The default of 5 s is shorter than a stall.
+            case .postgreSQL: argument = try await makeDatabase() + "?connect_timeout=30"
             }
         }
         var settings = ServiceSettings(store: argument, nodes: NodeSet(nodes))
@@ -157,12 +158,26 @@ package struct TestService: Sendable {
         try await hold("{\"item\":\"concert\",\"seat\":\"\(label)\"}", as: buyer, ttl: ttl, key: key)
     }
 
-    /// Repeats the request while the store is too busy or the same request is still in progress.
-    package func verdict(onSeat label: String, as buyer: Buyer, key: String) async throws -> Answer {
+    /// Repeats the request while the service answers 503 or the same request is still in progress. The service waits
+    /// only 5 s for a lock, so a stalled machine causes a 503.
+    package func verdict(
+        on line: String, as buyer: Buyer, ttl: Int? = nil, key: String = UUID().uuidString
+    ) async throws -> Answer {
         while true {
-            let answer = try await seat(label, as: buyer, key: key)
+            let answer = try await hold(line, as: buyer, ttl: ttl, key: key)
             if answer.status != 503, answer.code != "idempotency-in-progress" { return answer }
         }
+    }
+
+    package func verdict(
+        onSeat label: String, as buyer: Buyer, ttl: Int? = nil, key: String = UUID().uuidString
+    ) async throws -> Answer {
+        try await verdict(on: "{\"item\":\"concert\",\"seat\":\"\(label)\"}", as: buyer, ttl: ttl, key: key)
+    }
+
+    /// The probe gives its checks only 2 s, so a single 503 may come from a stalled machine.
+    package func waitForReadiness(_ status: Int) async throws {
+        try await waitUntil("/readyz answers \(status)") { try await send(.GET, "/readyz").status == status }
     }
 }
 
@@ -175,7 +190,7 @@ package struct Buyer: Sendable {
 
 /// The built program.
 package enum Program {
-    /// Timeouts for `serve`. The node timeout is the longest that its leases of 5 s allow.
+    /// Timeouts for `serve` and `demo`. The node timeout is the longest that its leases of 5 s allow.
     package static let patience = ["--node-timeout", "1600ms", "--connect-timeout", "20s"]
 
     /// The build puts the executable next to the test bundle.

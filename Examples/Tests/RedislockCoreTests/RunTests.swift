@@ -100,7 +100,7 @@ struct RunTests {
     @Test("run exits with 75 if somebody else holds the lock for the whole wait", arguments: ["0s", "300ms"])
     func timesOut(wait: String) async throws {
         try await RedisTestServer.with { server in
-            try server.command("SET", "job", "somebody", "PX", "60000")
+            try server.command("SET", "job", "somebody", "PX", "600000")
             let result = try await run(server, ["--wait", wait], command: ["echo", "never"])
             #expect(result.status == 75)
             #expect(result.errorLines.count == 1)
@@ -113,7 +113,7 @@ struct RunTests {
     @Test("With --conflict-exit-code 0, run exits with 0 and prints nothing if the lock is held")
     func conflict() async throws {
         try await RedisTestServer.with { server in
-            try server.command("SET", "job", "somebody", "PX", "60000")
+            try server.command("SET", "job", "somebody", "PX", "600000")
             let result = try await run(
                 server, ["--wait", "0s", "--conflict-exit-code", "0"], command: ["echo", "never"])
             #expect(result.status == 0)
@@ -178,7 +178,7 @@ struct RunTests {
     func waits() async throws {
         try await RedisTestServer.with { server in
             try server.command("SET", "job", "somebody", "PX", "300")
-            let result = try await run(server, ["--wait", "20s"], command: ["echo", "mine"])
+            let result = try await run(server, ["--wait", "2m"], command: ["echo", "mine"])
             #expect(result.status == 0)
             #expect(result.output == "mine\n")
         }

@@ -61,7 +61,7 @@ package enum Tool {
                 .flatMap { try? DurationArgument.parse($0.1) }
         }
         var added = ["--connect-timeout", "20s"]
-        if command == "run", let ttl = duration(of: "--ttl") {
+        if command == "run" || command == "acquire", let ttl = duration(of: "--ttl") {
             added += ["--node-timeout", "\(Int(min(ttl * 3 / 10, .seconds(15)) / .milliseconds(1)))ms"]
         } else if command == "run", duration(of: "--maximum-ttl") == nil, duration(of: "--maximum-hold") == nil {
             added = patience.split(separator: " ").map(String.init)

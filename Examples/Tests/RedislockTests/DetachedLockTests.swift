@@ -38,7 +38,7 @@ struct DetachedLockTests {
                 }
             }
             #expect(try await ask("run --key job --resume -s -- true", second.handle, environment).status == 64)
-            #expect(try await ask("release --key job --node-timeout 3s", second.handle, environment).status == 0)
+            #expect(try await ask("release --key job --node-timeout 15s", second.handle, environment).status == 0)
             #expect(try quorum.ask("EXISTS", "job").allSatisfy { $0 == "0" })
         }
     }

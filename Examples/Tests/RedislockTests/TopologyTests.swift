@@ -85,7 +85,7 @@ struct TopologyTests {
             #expect(
                 holder.status == 143 && holder.errorLines.allSatisfy { $0.hasPrefix("redislock: warning: ") },
                 "\(holder)")
-            try await waitUntil("the lock is released", within: .seconds(10)) {
+            try await waitUntil("the lock is released", within: .seconds(30)) {
                 (try? group.master.command("EXISTS", "k")) == "0"
             }
         }

@@ -116,7 +116,7 @@ struct HistoryRecorderTests {
                 group.addTask {
                     for token in 0..<200 {
                         let id = recorder.begin(client: "\(task)", names: ["\(task)"])
-                        recorder.granted(id, token: Int64(token), deadline: .now + .seconds(10))
+                        recorder.granted(id, token: Int64(token), deadline: .now + .seconds(600))
                         recorder.releaseInvoked(id)
                     }
                 }

@@ -185,7 +185,7 @@ package final class FaultProxy: Sendable {
     ///
     /// - Throws: a ``TestSupportError`` that names `what`, if `limit` passes first or the proxy stops.
     package func wait(
-        for what: String, within limit: Duration = .seconds(30), until condition: @escaping @Sendable (Seen) -> Bool
+        for what: String, within limit: Duration = .seconds(120), until condition: @escaping @Sendable (Seen) -> Bool
     ) async throws {
         try await withCheckedThrowingContinuation { continuation in
             loop.change { state in

@@ -10,8 +10,7 @@ struct FaultProxyTests {
             proxy.setSlices(.requests, of: slice)
             proxy.setSlices(.replies, of: slice)
             let client = try RESPClient(port: proxy.port)
-            // Use about two hundred slices, because each costs a system call and a slow machine must finish in ten
-            // seconds.
+            // Use about two hundred slices, because each costs a system call.
             let value = String(repeating: "a\r\nb", count: slice.map { $0 * 50 } ?? 50_000)
             #expect(try client.send(["SET", "k", value]) == .text("OK"))
             #expect(try client.send(["MGET", "k", "none"]) == .array([.text(value), .null]))

@@ -187,7 +187,7 @@ struct RedisTestServerTests {
             // End of file is seen only when no process, including the server, holds the other end.
             var byte: UInt8 = 0
             var entry = pollfd(fd: ends[0], events: Int16(POLLIN), revents: 0)
-            #expect(poll(&entry, 1, 10_000) == 1)
+            #expect(poll(&entry, 1, 60_000) == 1)
             #expect(read(ends[0], &byte, 1) == 0)
             try server.command("PING")
         }

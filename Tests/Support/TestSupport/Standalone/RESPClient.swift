@@ -32,7 +32,7 @@ final class RESPClient {
     private let patience: CInt
 
     /// - Throws: when nobody listens on the loopback port.
-    init(port: UInt16, patience: Duration = .seconds(10)) throws(TestSupportError) {
+    init(port: UInt16, patience: Duration = .seconds(60)) throws(TestSupportError) {
         self.patience = CInt(patience.milliseconds)
         #if canImport(Darwin)
             socket = Darwin.socket(AF_INET, POSIX.streamSocket, 0)

@@ -137,7 +137,7 @@ package final class RedisTestServer: Sendable {
     /// Sends one command as an administrator and returns the reply as `redis-cli` would print it.
     ///
     /// - Throws: a ``TestSupportError`` with the server's message for an error reply, and also if the server does not
-    ///   answer within ten seconds. A command is never sent twice.
+    ///   answer within a minute. A command is never sent twice.
     @discardableResult
     package func command(_ arguments: String...) throws -> String {
         let reply = try send(arguments)

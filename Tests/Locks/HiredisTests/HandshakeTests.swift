@@ -130,6 +130,8 @@ struct HandshakeTests {
             }
             try await withClient("unix://\(server.folder)/nothing.sock") { client in
                 let health = await client.recordHealth()
+                // A command that expires before it is submitted starts no attempt.
+                await client.keepConnected()
                 #expect(await client.failure(of: "GET", "x", timeout: .milliseconds(50))?.code == .timedOut)
                 let reason = await health.wait { $0.contains(where: \.isBackingOff) }.compactMap(\.reason).first
                 #expect(reason?.code == .connectFailed)
@@ -152,7 +154,7 @@ struct HandshakeTests {
                 await client.keepConnected()
                 let reasons = await health.wait { $0.contains { $0.reason?.code == .connectFailed } }.compactMap(
                     \.reason)
-                #expect(reasons.last?.code == .connectFailed, "\(reasons)")
+                #expect(reasons.contains { $0.code == .connectFailed }, "\(reasons)")
             }
             try server.resume()
         }

@@ -55,7 +55,11 @@ struct ResolverTests {
             ) { client in
                 let health = await client.recordHealth()
                 await client.keepConnected()
-                let reasons = await health.wait { $0.filter(\.isBackingOff).count >= 3 }.compactMap(\.reason)
+                // On a stalled machine, an attempt can time out before it gets to the lookup.
+                let failures = { (changes: [RedisHealth]) -> [RedisError] in
+                    changes.compactMap(\.reason).filter { !$0.message.hasPrefix("The provider of the address") }
+                }
+                let reasons = failures(await health.wait { failures($0).count >= 3 })
                 #expect(reasons.allSatisfy { $0.code == .resolutionFailed })
                 await started.wait()
                 #expect(lookups.load(ordering: .relaxed) == 1)

@@ -101,7 +101,7 @@ struct ConnectionLifeTests {
             try $0.shakeHands()
             try $0.hang()
         } _: { peer in
-            try await withClient(peer.url) { client in
+            try await withClient(peer.url, testConfiguration { $0.backOffCeiling = .milliseconds(1) }) { client in
                 let health = await client.recordHealth()
                 await client.keepConnected()
                 for round in 1...300 {

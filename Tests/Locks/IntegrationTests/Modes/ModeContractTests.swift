@@ -2,9 +2,11 @@ import RedisLocks
 import TestSupport
 import Testing
 
-@Suite("The contract of lock modes", .serialized, .timeLimit(.minutes(5)))
+@Suite("The contract of lock modes", .timeLimit(.minutes(5)))
 struct ModeContractTests {
-    @Test("Every mode meets its contract, and leaves no lock keys behind", arguments: ModeFleet.Topology.allCases)
+    @Test(
+        "Every mode meets its contract, and leaves no lock keys behind", .serialized,
+        arguments: ModeFleet.Topology.allCases)
     func contract(_ topology: ModeFleet.Topology) async throws {
         try await ModeFleet.with(topology) { fleet in
             let contract = ModeContract(fleet: fleet, topology: topology)
@@ -27,7 +29,7 @@ struct ModeContractTests {
 
     @Test("Every mode's lease is renewed, and lost when its lock is broken", arguments: ModeFleet.Topology.allCases)
     func renewalAndLoss(_ topology: ModeFleet.Topology) async throws {
-        try await ModeFleet.with(topology, ModeFleet.configuration.lasting(.seconds(15))) { fleet in
+        try await ModeFleet.with(topology, ModeFleet.renewing) { fleet in
             var leases: [(kept: Lease, broken: Lease, next: Task<Lease, any Error>)] = []
             for (index, mode) in ModeContract(fleet: fleet, topology: topology).modes.enumerated() {
                 let (kept, broken) = try await (

@@ -4,8 +4,6 @@ import Testing
 
 @Suite("Lock modes when servers fail or refuse", .timeLimit(.minutes(5)))
 struct ModeFaultTests {
-    private static let renewing = ModeFleet.configuration.lasting(.seconds(15))
-
     @Test("Each release wakes one waiter, and each turn costs two script calls, however many tasks wait")
     func noHerd() async throws {
         try await ModeFleet.with(.node) { fleet in
@@ -58,7 +56,7 @@ struct ModeFaultTests {
 
     @Test("A server that is out of memory refuses new tickets, but still serves the existing ones")
     func outOfMemory() async throws {
-        try await ModeFleet.with(.node, Self.renewing) { fleet in
+        try await ModeFleet.with(.node, ModeFleet.renewing) { fleet in
             let lease = try await fleet.hold("x", as: .shared)
             let next = try await fleet.enqueue("x", as: .fair, at: 1)
             try fleet.servers[0].command("CONFIG", "SET", "maxmemory", "1")
@@ -126,7 +124,7 @@ struct ModeFaultTests {
     @Test("Holders and waiters follow a migrating slot, even while the queue's keys are split between two shards")
     func slotMove() async throws {
         try await RedisTestCluster.with(.init()) { cluster in
-            let configuration = Self.renewing.with { $0.failoverGuard = .unsafeOff }
+            let configuration = ModeFleet.renewing.with { $0.failoverGuard = .unsafeOff }
             try await ModeFleet.with(.cluster(cluster.url), cluster.servers, configuration) { fleet in
                 let name = try cluster.name(onShard: 0)
                 let (last, lease) = try await (fleet.hold("{\(name)}:last", as: .fair), fleet.hold(name, as: .shared))
@@ -151,8 +149,9 @@ struct ModeFaultTests {
     @Test("Permits, a waiter and a job's record survive the death of their master")
     func failover() async throws {
         try await RedisTestGroup.with(.init(sentinels: 1)) { group in
-            try await ModeFleet.with(.sentinel(group.url), group.servers, Self.renewing.lasting(.seconds(24))) {
-                fleet in
+            // The lease must outlast a slow failover, and a WAIT must outlast a stall of the only replica that is left.
+            let configuration = ModeFleet.configuration.lasting(.seconds(45))
+            try await ModeFleet.with(.sentinel(group.url), group.servers, configuration) { fleet in
                 try await fleet.first.runOnce("job", occurrence: 1, wait: .patient) { _ in }
                 let lease = try await fleet.hold("x", as: .permits(2, of: 3))
                 let next = try await fleet.enqueue("x", as: .permits(2, of: 3), at: 1)
@@ -161,6 +160,8 @@ struct ModeFaultTests {
                 _ = try await group.waitForFailover()
                 try await lease.waitForRenewal()
                 #expect(try await fleet.first.status(of: "x").holders.map(\.fencingToken) == [lease.fencingToken])
+                // Ends the new master's pause, which would last longer than the ttl.
+                #expect(try await fleet.first.initializeNodes(force: true).map(\.outcome) == [.initialized])
                 try await lease.release()
                 #expect(try await next.value.fencingToken > lease.fencingToken)
                 try await next.value.release()
@@ -186,7 +187,8 @@ struct ModeFaultTests {
 
     @Test("With a Redlock node down, fair and plain contenders all get their turns, one at a time")
     func nodeDown() async throws {
-        try await ModeFleet.with(.redlock, Self.renewing.with { $0.handOff = .off }) { fleet in
+        let configuration = ModeFleet.configuration.lasting(.seconds(15)).with { $0.handOff = .off }
+        try await ModeFleet.with(.redlock, configuration) { fleet in
             try fleet.servers[2].kill()
             let log = VisitLog()
             try await withThrowingDiscardingTaskGroup { group in

@@ -20,6 +20,9 @@ struct ModeFleet: Sendable {
         }
     }
 
+    /// For tests that wait for a renewal. With this ttl, a request and a lease both outlast a stalled machine.
+    static var renewing: RedisLocks.Configuration { configuration.lasting(.seconds(36)) }
+
     static func with(
         _ topology: Topology, _ configuration: RedisLocks.Configuration = configuration,
         _ body: (ModeFleet) async throws -> Void

@@ -158,6 +158,12 @@ struct BatchTests {
                     #expect(await rig.turn(NodeRequest.acquires(10)).compactMap(\.token).count == 10)
                 }
                 #expect(count == 1)
+            }
+            // Only this WAIT has to time out, so it gets a client of its own.
+            let hurried = RedisLocks.Configuration.guarded().with {
+                $0.fixedTimers.longestReplicaWait = .milliseconds(100)
+            }
+            try await NodeRig.with(group.url, configuration: hurried) { rig in
                 for replica in group.replicas { try replica.pause() }
                 let unconfirmed = await rig.turn(NodeRequest.acquires(10, of: "more"))
                 for replica in group.replicas { try replica.resume() }

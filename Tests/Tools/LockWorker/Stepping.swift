@@ -19,8 +19,22 @@ struct Stepping {
         told = try LineFile("\(folder)/told")
     }
 
+    /// Tests with a long ttl must survive a stalled machine, so their workers get the timers of `.patient`.
+    private var configuration: RedisLocks.Configuration {
+        var configuration = client.configuration
+        guard configuration.ttl >= .seconds(15) else { return configuration }
+        configuration.connectTimeout = .seconds(20)
+        configuration.fixedTimers.stallBound = .seconds(15)
+        configuration.fixedTimers.replicaCheckInterval = .seconds(3_600)
+        configuration.fixedTimers.replicaCheckIntervalWithoutReplicas = .seconds(3_600)
+        configuration.fixedTimers.roleCheckInterval = .seconds(3_600)
+        configuration.fixedTimers.notificationTimeout = .seconds(15)
+        configuration.fixedTimers.closingTimeout = .seconds(15)
+        return configuration
+    }
+
     func run() async throws {
-        try await RedisLocks.with(client.nodes, configuration: client.configuration) { locks in
+        try await RedisLocks.with(client.nodes, configuration: configuration) { locks in
             try await locks.connect()
             var lease: Lease?
             var read: Int64 = 0

@@ -34,6 +34,13 @@ struct Arguments {
         return number
     }
 
+    /// Without `--seed`, a run of the tests follows the commit, and a run by hand is random.
+    func seed() throws -> UInt64 {
+        let isByHand = getenv("REDIS_LOCKS_SEED") == nil
+        let fallback = isByHand ? Int.random(in: 1...1_000_000) : Int(TestSeed.value % 1_000_000)
+        return UInt64(try number("seed", default: fallback).magnitude)
+    }
+
     func milliseconds(_ name: String, default fallback: Int? = nil) throws -> Duration {
         .milliseconds(try number(name, default: fallback))
     }

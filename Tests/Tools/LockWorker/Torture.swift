@@ -10,7 +10,7 @@ struct Torture {
     init(_ arguments: Arguments) throws {
         seconds = try arguments.number("seconds", default: 120)
         processes = try arguments.number("processes", default: 8)
-        seed = UInt64(try arguments.number("seed", default: Int.random(in: 1...1_000_000)))
+        seed = try arguments.seed()
     }
 
     /// Returns whether the run passed.
@@ -96,6 +96,7 @@ struct TorturePhase {
         let nodes = LockNodes.redlock(quorum.urls.map { LockNodes.Node($0, isDurable: true) })
         var configuration = RedisLocks.Configuration()
         configuration.keyPrefix = keyPrefix
+        configuration.connectTimeout = .seconds(20)
         try await RedisLocks.with(nodes, configuration: configuration) { locks in
             for node in try await locks.initializeNodes() where node.outcome != .initialized {
                 throw TestSupportError("\(node)")

@@ -26,8 +26,8 @@
                 let comparison = try QueueComparison(server, mode: mode)
                 for seed: UInt64 in 1...3 { try comparison.run(seed: seed, steps: 1000) }
                 let seen = comparison.seen
-                // Also tries a new seed, which a failure reports. Its outcomes do not count towards the coverage check.
-                try comparison.run(seed: .random(in: 4...UInt64(UInt32.max)), steps: 500)
+                // Also tries the commit's seed. Its outcomes do not count towards the coverage check.
+                try comparison.run(seed: TestSeed.value &+ 3, steps: 500)
                 return seen
             }
             #expect(Self.outcomes.subtracting(seen) == [])

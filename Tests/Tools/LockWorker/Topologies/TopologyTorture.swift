@@ -30,7 +30,7 @@ struct TopologyTorture {
     init(_ arguments: Arguments) throws {
         seconds = try arguments.number("seconds", default: 60)
         processes = try arguments.number("processes", default: 6)
-        seed = UInt64(try arguments.number("seed", default: Int.random(in: 1...1_000_000)).magnitude)
+        seed = try arguments.seed()
         isGuarded = !arguments.isSet(Client.unguarded)
         guard seconds > 0, processes > 1 else {
             throw TestSupportError("--seconds needs at least 1, and --processes at least 2.")
@@ -58,7 +58,9 @@ struct TopologyTorture {
     }
 
     private func initialize(_ url: String) async throws {
-        try await RedisLocks.with(.node(url)) { locks in
+        var configuration = RedisLocks.Configuration()
+        configuration.connectTimeout = .seconds(20)
+        try await RedisLocks.with(.node(url), configuration: configuration) { locks in
             for node in try await locks.initializeNodes() where node.outcome != .initialized {
                 throw TestSupportError("\(node)")
             }

@@ -13,6 +13,8 @@ package struct ServiceSettings: Sendable {
     package var strategy = StrategyName.locked
     /// Whether `locked` falls back to `atomic` while Redis is unavailable.
     package var fallsBack: Bool = false
+    /// The ttl of the service's locks, and how long a request waits for one. Only tests change it.
+    package var lockTime: Duration = .seconds(5)
     /// The Redis server of the waiting lines; `nil` for the first node.
     package var queueNode: String?
     /// Whether this process decides the requests in waiting lines, or only enqueues them. At least one process must
@@ -122,7 +124,7 @@ package struct ServiceSettings: Sendable {
     var queuePrefix: String { prefix + "q:" }
 
     /// The ttl of every lock that the service takes, so that the client can check its settings against it at startup.
-    var lockTTL: Duration { min(.seconds(5), nodes.maximumTTL) }
+    var lockTTL: Duration { min(lockTime, nodes.maximumTTL) }
 
     /// The library's configuration, except for the strategies.
     var reservations: ReservationService.Configuration {

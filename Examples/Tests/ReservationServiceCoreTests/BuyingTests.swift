@@ -12,7 +12,7 @@ struct BuyingTests {
     func lifeOfASeat(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let buyer = Buyer()
-            let held = try await service.verdict(onSeat: "A1", as: buyer)
+            let held = try await service.seat("A1", as: buyer)
             #expect(held.status == 201)
             #expect(held.state == "held")
             let id = try #require(held.id)
@@ -26,7 +26,7 @@ struct BuyingTests {
             #expect(cancelled.status == 409)
             #expect(cancelled.code == "already-confirmed")
             #expect(try await service.send(.POST, "/v1/reservations/\(id)/return", as: buyer).state == "returned")
-            #expect(try await service.verdict(onSeat: "A1", as: Buyer()).status == 201)
+            #expect(try await service.seat("A1", as: Buyer()).status == 201)
         }
     }
 
@@ -35,8 +35,8 @@ struct BuyingTests {
         arguments: StoreKind.allCases)
     func fencingToken(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
-            let first = try await service.verdict(on: "{\"item\":\"poster\"}", as: Buyer())
-            let second = try await service.verdict(on: "{\"item\":\"poster\"}", as: Buyer())
+            let first = try await service.hold("{\"item\":\"poster\"}", as: Buyer())
+            let second = try await service.hold("{\"item\":\"poster\"}", as: Buyer())
             let tokens = try [first, second].map { try #require($0.header("Fencing-Token").flatMap { Int64($0) }) }
             #expect(tokens[0] < tokens[1])
             let ledger = try await service.admin(.GET, "/v1/admin/items/poster/ledger")
@@ -64,11 +64,11 @@ struct BuyingTests {
             #expect(Set(answers.compactMap(\.id)).count == 1)
             #expect(answers.allSatisfy { $0.status == 201 })
             #expect(answers.filter { $0.header("Idempotent-Replayed") == "true" }.count == 4)
-            let reused = try await service.verdict(onSeat: "B2", as: buyer, key: "click")
+            let reused = try await service.seat("B2", as: buyer, key: "click")
             #expect(reused.status == 422)
             #expect(reused.code == "idempotency-key-reused")
             // Idempotency keys are scoped to the caller.
-            #expect(try await service.verdict(onSeat: "B2", as: Buyer(), key: "click").status == 201)
+            #expect(try await service.seat("B2", as: Buyer(), key: "click").status == 201)
         }
     }
 
@@ -99,7 +99,7 @@ struct BuyingTests {
     func privacy(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let owner = Buyer()
-            let id = try #require(try await service.verdict(onSeat: "C1", as: owner).id)
+            let id = try #require(try await service.seat("C1", as: owner).id)
             for (method, path) in [
                 ("GET", ""), ("DELETE", ""), ("POST", "/confirm"), ("POST", "/extend"), ("POST", "/return"),
             ] {
@@ -119,8 +119,8 @@ struct BuyingTests {
         arguments: StoreKind.allCases)
     func outOfStock(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
-            #expect(try await service.verdict(on: "{\"item\":\"poster\",\"quantity\":20}", as: Buyer()).status == 201)
-            let answer = try await service.verdict(on: "{\"item\":\"poster\",\"quantity\":5}", as: Buyer())
+            #expect(try await service.hold("{\"item\":\"poster\",\"quantity\":20}", as: Buyer()).status == 201)
+            let answer = try await service.hold("{\"item\":\"poster\",\"quantity\":5}", as: Buyer())
             #expect(answer.status == 409)
             #expect(answer.code == "out-of-stock")
             // The message names the item by its title, as the page does.
@@ -137,7 +137,7 @@ struct BuyingTests {
     func clocks() async throws {
         try await TestService.with { service in
             let buyer = Buyer()
-            let id = try #require(try await service.verdict(onSeat: "F1", as: buyer, ttl: 180).id)
+            let id = try #require(try await service.seat("F1", as: buyer, ttl: 180).id)
             // Simulate a store whose clock is a minute ahead.
             let now = Date()
             service.shop.observer.clock.note(now + 60, askedAt: now, answeredAt: now)
@@ -153,12 +153,12 @@ struct BuyingTests {
             settings.limits.liveHolds = 2
         } _: { service in
             let buyer = Buyer()
-            let id = try #require(try await service.verdict(onSeat: "F1", as: buyer, ttl: 60).id)
+            let id = try #require(try await service.seat("F1", as: buyer, ttl: 60).id)
             let longer = try await service.send(
                 .POST, "/v1/reservations/\(id)/extend", as: buyer, body: "{\"ttl\":300}")
             #expect((longer.json["expiresInSeconds"] as? Double ?? 0) > 240)
-            #expect(try await service.verdict(onSeat: "F2", as: buyer).status == 201)
-            let third = try await service.verdict(onSeat: "F3", as: buyer)
+            #expect(try await service.seat("F2", as: buyer).status == 201)
+            let third = try await service.seat("F3", as: buyer)
             #expect(third.code == "hold-limit")
             #expect(third.json["limit"] as? Int == 2)
             #expect(third.json["current"] as? Int == 2)

@@ -58,8 +58,9 @@ package struct TestService: Sendable {
         settings.backendToken = backendToken
         settings.limits.requestsPerSecond = 10_000
         settings.limits.burst = 10_000
-        // This is the longest timeout that the service's leases of 5 s allow.
-        settings.nodes.nodeTimeout = .milliseconds(1_600)
+        // A test that brings its own servers may wait for a lease to expire, so it keeps the short default.
+        if nodes.isEmpty { settings.lockTime = .seconds(50) }
+        settings.nodes.nodeTimeout = settings.lockTime * 0.32
         settings.nodes.connectTimeout = .seconds(20)
         settings.limits.requestTime = .seconds(120)
         settings.limits.maximumWait = .seconds(120)
@@ -158,21 +159,12 @@ package struct TestService: Sendable {
         try await hold("{\"item\":\"concert\",\"seat\":\"\(label)\"}", as: buyer, ttl: ttl, key: key)
     }
 
-    /// Repeats the request while the service answers 503 or the same request is still in progress. The service waits
-    /// only 5 s for a lock, so a stalled machine causes a 503.
-    package func verdict(
-        on line: String, as buyer: Buyer, ttl: Int? = nil, key: String = UUID().uuidString
-    ) async throws -> Answer {
+    /// Repeats the request while the store is too busy or the same request is still in progress.
+    package func verdict(onSeat label: String, as buyer: Buyer, key: String) async throws -> Answer {
         while true {
-            let answer = try await hold(line, as: buyer, ttl: ttl, key: key)
+            let answer = try await seat(label, as: buyer, key: key)
             if answer.status != 503, answer.code != "idempotency-in-progress" { return answer }
         }
-    }
-
-    package func verdict(
-        onSeat label: String, as buyer: Buyer, ttl: Int? = nil, key: String = UUID().uuidString
-    ) async throws -> Answer {
-        try await verdict(on: "{\"item\":\"concert\",\"seat\":\"\(label)\"}", as: buyer, ttl: ttl, key: key)
     }
 
     /// The probe gives its checks only 2 s, so a single 503 may come from a stalled machine.

@@ -75,6 +75,7 @@ final class Offer: Sendable {
     ) -> Strategy {
         var options = Strategy.LockOptions()
         options.ttl = settings.lockTTL
+        options.wait = .upTo(settings.lockTime)
         options.prefix = settings.prefix
         options.whenUnavailable = settings.fallsBack ? .fallback : .failClosed
         return switch name {

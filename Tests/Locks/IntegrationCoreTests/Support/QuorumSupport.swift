@@ -3,7 +3,7 @@ import RedisLocksTesting
 import TestSupport
 import Testing
 
-/// Runs `body` with private, initialized servers and a client for them.
+/// Runs `body` with private, initialized servers and a client that is connected to all of them.
 func withNodes(
     _ options: RedisTestQuorum.Options = .init(),
     configuration: RedisLocks.Configuration = .patient,
@@ -15,7 +15,7 @@ func withNodes(
                 for node in try await locks.initializeNodes() { #expect(node.outcome == .initialized) }
             }
             // A client's first request may wait up to the connect timeout. Connecting here keeps that out of the tests.
-            try await locks.connect()
+            try await locks.connectToAllNodes()
             try await body(quorum, locks)
         }
     }
@@ -30,6 +30,17 @@ extension RedisTestQuorum {
         let urls = isDirect ? directURLs : urls
         let nodes = urls.count == 1 ? LockNodes.node(urls[0]) : .redlock(urls)
         try await RedisLocks.with(nodes, configuration: configuration) { locks in try await body(locks) }
+    }
+
+    /// Runs `body` with another client that is connected to all nodes. They must be initialized and reachable.
+    func withReadyClient(
+        _ configuration: RedisLocks.Configuration = .patient, isDirect: Bool = false,
+        _ body: (RedisLocks) async throws -> Void
+    ) async throws {
+        try await withClient(configuration, isDirect: isDirect) { locks in
+            try await locks.connectToAllNodes()
+            try await body(locks)
+        }
     }
 
     /// Sets the last token that each node has accepted for the name.
@@ -109,12 +120,13 @@ extension RedisLocks.Configuration {
     /// Has a short timeout for nodes that do not reply.
     static var brisk: RedisLocks.Configuration {
         RealTime.expectMarked()
-        return patient.with { $0.nodeTimeout = .seconds(1) }
+        return patient.withDefaultTimers.timingOut(after: .seconds(1))
     }
 
     /// Has a short ttl, and a quarantine after a restart that is only a little longer.
     static func short(_ ttl: Duration, maximumTTL: Duration? = nil) -> RedisLocks.Configuration {
-        patient.lasting(ttl, maximumTTL: maximumTTL)
+        let base: RedisLocks.Configuration = ttl < RealTime.shortestPatientTTL ? patient.withDefaultTimers : patient
+        return base.lasting(ttl, maximumTTL: maximumTTL)
     }
 
     /// How long a lease is valid, counted from the start of the attempt.

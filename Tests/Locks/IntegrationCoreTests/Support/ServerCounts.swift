@@ -18,15 +18,17 @@ extension RedisTestServer {
     }
 
     /// Waits until the number of calls of these commands stops changing, and returns that number.
+    ///
+    /// This is for waiters in other processes. For one in this process, call `waitUntilParked`, which needs no luck.
     func settledCount(of names: [String] = ["evalsha"]) async throws -> Int {
         var (last, looks) = (-1, 0)
         while true {
             let count = try calls(of: names)
             looks = count == last ? looks + 1 : 0
-            // Two equal readings may be a coincidence when many tests run at the same time.
-            if looks == 2 { return count }
+            // A stall uses up only one of many short looks, so the clients have had time to act during the others.
+            if looks == 20 { return count }
             last = count
-            try await Task.sleep(for: .milliseconds(300))  // sleep: the test checks that nothing happens
+            try await Task.sleep(for: .milliseconds(25))  // sleep: the test checks that nothing happens
         }
     }
 

@@ -30,7 +30,7 @@ func withServers<Value: Sendable>(
     return try await body(servers)
 }
 
-/// Runs `body` with new, initialized servers and a client for them.
+/// Runs `body` with new, initialized servers and a client that is connected to all of them.
 func withQuorum<Value: Sendable>(
     _ count: Int, configuration: RedisLocks.Configuration = .patient,
     _ body: ([RedisTestServer], RedisLocks) async throws -> Value
@@ -38,6 +38,7 @@ func withQuorum<Value: Sendable>(
     try await withServers(count) { servers in
         try await RedisLocks.with(.redlock(servers.map(\.url)), configuration: configuration) { locks in
             for node in try await locks.initializeNodes() { #expect(node.outcome == .initialized) }
+            try await locks.connectToAllNodes()
             return try await body(servers, locks)
         }
     }

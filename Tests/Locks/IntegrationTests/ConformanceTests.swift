@@ -28,8 +28,8 @@ struct ConformanceTests {
         arguments: ConformanceGenerator.Mode.allCases)
     func randomSequences(mode: ConformanceGenerator.Mode) async throws {
         try await RedisTestServer.with { server in
-            // Eight seeds that are the same every time, and one that nobody has tried; a difference names its seed.
-            let seeds = Array(1...8) + [UInt64.random(in: 9...UInt64(UInt32.max))]
+            // Eight seeds that are the same every time, and one that follows the commit; a difference names its seed.
+            let seeds = Array(1...8) + [9 + TestSeed.value % UInt64(UInt32.max)]
             // Tens of thousands of round trips that block: not on the threads that all other tests share.
             let seen = try await RedisTestServer.blocking {
                 let run = try ConformanceRun(server: server)

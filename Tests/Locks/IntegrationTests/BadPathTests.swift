@@ -4,17 +4,17 @@ import Testing
 
 @Suite("Servers that are far away, and connections that go silent", .timeLimit(.minutes(5)))
 struct BadPathTests {
+    /// The default timers decide when a slow or silent connection is replaced.
+    private static let base = RedisLocks.Configuration.patient.withDefaultTimers
     /// Uses the default request timeout, which for this ttl starts at 100 ms and grows to at most 622 ms.
-    private static let twoSeconds = RedisLocks.Configuration.patient.with {
-        ($0.ttl, $0.nodeTimeout) = (.seconds(2), nil)
-    }
+    private static let twoSeconds = base.with { ($0.ttl, $0.nodeTimeout) = (.seconds(2), nil) }
 
     @Test(
         "A lease is acquired, renewed and released on servers whose replies take more than a twentieth of the ttl",
         arguments: [1, 3])
     func distantInRealTime(count: Int) async throws {
         // The request timeout starts at 500 ms, and grows to at most 3 s.
-        let configuration = RedisLocks.Configuration.patient.with { ($0.ttl, $0.nodeTimeout) = (.seconds(10), nil) }
+        let configuration = Self.base.with { ($0.ttl, $0.nodeTimeout) = (.seconds(10), nil) }
         try await withNodes(.init(count: count, isProxied: true)) { quorum, _ in
             for proxy in quorum.proxies { proxy.set(.replies, .delay(.milliseconds(600))) }
             try await quorum.withClient(configuration) { locks in
@@ -70,7 +70,7 @@ struct BadPathTests {
         arguments: [false, true])
     func silentInRealTime(isBehindAnother: Bool) async throws {
         // Short enough that the last attempt and its retry do not outlast a silent connection.
-        let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .milliseconds(900) }
+        let configuration = Self.base.with { $0.nodeTimeout = .milliseconds(900) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
             let (server, proxy) = (quorum.servers[0], quorum.proxies[0])
             try server.command("SET", "x", "foreign", "PX", "600000")

@@ -52,7 +52,10 @@ struct ConnectingErrorTests {
 
     @Test("After a MOVED reply, the client asks the server for its role, because it may have been demoted")
     func moved() async throws {
-        _ = try await withFakeNode { _, _ in
+        let configuration = RedisLocks.Configuration.patient.with {
+            $0.fixedTimers.roleCheckInterval = .milliseconds(100)
+        }
+        _ = try await withFakeNode(configuration) { _, _ in
             .error("MOVED 3999 127.0.0.1:6381")
         } body: { node, locks in
             let task = Task { try await locks.acquire("x", wait: .upTo(.seconds(60))) }
@@ -84,6 +87,7 @@ struct ConnectingErrorTests {
         var configuration = RedisLocks.Configuration.patient
         configuration.connectTimeout = .milliseconds(300)
         configuration.nodeTimeout = .milliseconds(500)
+        configuration.fixedTimers = FixedTimers()
         let peer = try FakePeer { try $0.hang() }
         let clients = [
             ("localhost:1", try withoutNameService("redis://localhost:1", configuration)),

@@ -167,23 +167,21 @@ struct Ambiguity: Sendable, CustomTestStringConvertible {
         Ambiguity(testDescription: "a reset", answer: .reset),
         Ambiguity(
             testDescription: "a timeout after the write", answer: .late(FakeLockNode.Answer.acquired(1, 77)),
-            configuration: .fourSecondsPerRequest),
+            configuration: .reconnectingAtTimeout),
         Ambiguity(testDescription: "no protocol", answer: .bytes("HTTP/1.1 400 Bad Request\r\n\r\n")),
         Ambiguity(testDescription: "an oversized reply", answer: .bytes("*500000000\r\n")),
         Ambiguity(
             testDescription: "a timeout that gives the connection up", answer: .bytes("$2000000000\r\n"),
-            configuration: .sixSecondsPerRequest),
+            configuration: .reconnectingAtTimeout),
         Ambiguity(testDescription: "a reply that nobody understands", answer: .bytes("+OK\r\n")),
     ]
 }
 
 extension RedisLocks.Configuration {
-    /// Exceeds the time for which a connection may leave a request unanswered, so the request times out at the instant
-    /// when the connection is closed.
-    static var sixSecondsPerRequest: RedisLocks.Configuration {
-        var configuration = RedisLocks.Configuration.patient
-        configuration.nodeTimeout = .seconds(6)
-        return configuration
+    /// The timeout exceeds the time for which a connection may leave a request unanswered, so the request times out at
+    /// the instant when the connection is closed.
+    static var reconnectingAtTimeout: RedisLocks.Configuration {
+        patient.timingOut(after: .seconds(4)).with { $0.fixedTimers.stallBound = .seconds(2) }
     }
 }
 

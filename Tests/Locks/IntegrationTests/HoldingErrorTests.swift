@@ -64,7 +64,7 @@ struct HoldingErrorTests {
 
     @Test("A lease is lost at once if a renewal finds that the client no longer owns the lock")
     func taken() async throws {
-        let node = try await withFakeNode(.fourSecondsPerRequest) { request, _ in
+        let node = try await withFakeNode(.reconnectingAtTimeout) { request, _ in
             request.script == .extend ? .notOurs : .healthy(request.script)
         } body: { _, locks in
             let lease = try await locks.acquire("x", ttl: .seconds(15))
@@ -72,7 +72,9 @@ struct HoldingErrorTests {
             #expect(await lease.lost() == .taken)
             #expect(lease.deadline == deadline)
         }
-        #expect(node.requests(.extend).count == 1)
+        // A renewal that times out in a stall is repeated, but on a new connection.
+        let connections = node.requests(.extend).map(\.connection)
+        #expect(!connections.isEmpty && Set(connections).count == connections.count)
     }
 
     @Test(
@@ -80,7 +82,7 @@ struct HoldingErrorTests {
         arguments: Ambiguity.all)
     func ambiguousRelease(_ ambiguity: Ambiguity) async throws {
         // A retry waits for a new connection, and is not sent if connecting takes longer than the request timeout.
-        let node = try await withFakeNode(.fourSecondsPerRequest) { request, earlier in
+        let node = try await withFakeNode(ambiguity.configuration) { request, earlier in
             request.script == .release && earlier < 3 ? ambiguity.answer : .healthy(request.script)
         } body: { node, locks in
             let lease = try await locks.acquire("x")

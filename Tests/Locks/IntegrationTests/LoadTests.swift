@@ -5,6 +5,12 @@ import Testing
 
 @Suite("Locks under load", .timeLimit(.minutes(5)))
 struct LoadTests {
+    /// Checks the server as often as by default, because rare checks would not wake an idle client.
+    private static let checking = RedisLocks.Configuration.patient.with {
+        $0.fixedTimers.replicaCheckInterval = FixedTimers().replicaCheckInterval
+        $0.fixedTimers.replicaCheckIntervalWithoutReplicas = FixedTimers().replicaCheckIntervalWithoutReplicas
+    }
+
     @Test("A thousand tasks hold one name one at a time, with increasing tokens and without polling")
     func thousandWaiters() async throws {
         try await withLocks { server, locks in
@@ -35,12 +41,9 @@ struct LoadTests {
 
     @Test("A thousand leases are renewed by one process")
     func thousandLeases() async throws {
-        var configuration = RedisLocks.Configuration.patient
         // Renewal starts after a third of the ttl. The rest gives a slow machine time for a thousand renewals.
-        configuration.ttl = .seconds(30)
-        // All thousand requests are sent at once, and a slow machine has to read all replies within this timeout.
-        configuration.nodeTimeout = .seconds(5)
-        try await withLocks(configuration: configuration) { server, locks in
+        // All thousand requests are sent at once, and a slow machine has to read all replies within the timeout of 9 s.
+        try await withLocks(configuration: .patient.lasting(.seconds(30))) { server, locks in
             let leases = try await withThrowingTaskGroup(of: Lease.self) { group in
                 for index in 0..<1000 {
                     group.addTask { try await locks.acquire("lease:\(index)") }
@@ -125,7 +128,7 @@ struct LoadTests {
 
     @Test("An idle client that does not watch for a failover stops waking up")
     func idle() async throws {
-        try await withLocks(configuration: .withoutPause) { _, locks in
+        try await withLocks(configuration: Self.checking.with { $0.restartGuard = .unsafeOff }) { _, locks in
             try await locks.withLock("x") { _ in }
             let reactor = locks.engine.runtime.reactor
             // The last command's deadline still wakes the reactor. A timer that repeats every few seconds would wake it
@@ -142,7 +145,7 @@ struct LoadTests {
 
     @Test("An idle client that watches for a failover wakes up no more than about once a second")
     func idleWatch() async throws {
-        try await withLocks { _, locks in
+        try await withLocks(configuration: Self.checking) { _, locks in
             try await locks.withLock("x") { _ in }
             let reactor = locks.engine.runtime.reactor
             let start = ContinuousClock.now

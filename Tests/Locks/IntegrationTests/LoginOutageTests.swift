@@ -16,6 +16,7 @@ struct LoginOutageTests {
         var configuration = ModeFleet.configuration
         configuration.nodeTimeout = .seconds(1)
         configuration.connectTimeout = .seconds(1)
+        configuration.fixedTimers = FixedTimers()
         configuration.credentials = credentials
         configuration.sentinelCredentials = forSentinels
         let logger = Logger(label: "test") { _ in log }

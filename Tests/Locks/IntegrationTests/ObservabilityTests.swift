@@ -265,6 +265,11 @@ struct ObservabilityTests {
                 #expect(gauge("replicas") == 2 && Self.count(metrics, "redis_locks_terms_total", dimensions) == 1)
                 try await locks.initialize()
                 try await waitUntil("the pause is over") { gauge("pause_seconds") == 0 }
+            }
+            // The term is recorded by now, so only the grant needs the replicas, and it may give up on them soon.
+            let hasty = RedisLocks.Configuration.guarded().with { $0.fixedTimers.longestReplicaWait = .seconds(1) }
+            try await RedisLocks.with(.node(group.url), configuration: hasty) { locks in
+                try await locks.connect()
                 try group.cut(.silent)
                 #expect(try await locks.attempt("job").attempt == .unconfirmed)
                 try await waitUntil("the unconfirmed grant is counted") {
@@ -279,7 +284,7 @@ struct ObservabilityTests {
         var options = RedisTestServer.Options()
         options.password = "open-sesame"
         try await RedisTestServer.with(options) { server in
-            let locks = try RedisLocks(.node("redis://127.0.0.1:\(server.port)"))
+            let locks = try RedisLocks(.node("redis://127.0.0.1:\(server.port)"), configuration: .patient)
             let error = try await #require(throws: LockError.self) { try await locks.run() }
             #expect(error.code == .misconfigured)
         }

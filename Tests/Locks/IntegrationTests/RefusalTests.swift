@@ -9,7 +9,7 @@ import Testing
 struct RefusalTests {
     /// Returns the error of an acquire with a long wait. A configuration error must not use up that wait.
     func error(
-        _ url: String, configuration: RedisLocks.Configuration = .init(), name: String = "x"
+        _ url: String, configuration: RedisLocks.Configuration = .patient, name: String = "x"
     ) async throws -> LockError {
         try await RedisLocks.with(.node(url), configuration: configuration) { locks in
             try await #require(throws: LockError.self) {
@@ -59,8 +59,8 @@ struct RefusalTests {
         let rule = line.dropFirst("ACL SETUSER ".count).replacing("PASSWORD", with: "secret")
         try await RedisTestServer.with { server in
             _ = try server.send(["ACL", "SETUSER"] + rule.split(separator: " ").map(String.init))
-            try await RedisLocks.with(.node(server.url(user: "locks", password: "secret")), configuration: .patient) {
-                locks in
+            let url = server.url(user: "locks", password: "secret")
+            try await RedisLocks.with(.node(url), configuration: .patient.lasting(.seconds(30))) { locks in
                 try await locks.connect()
                 let lease = try await locks.acquire(["seat:1", "seat:2"])
                 #expect(await isRenewed(lease.events))
@@ -93,11 +93,19 @@ struct RefusalTests {
                 }
             }
             try await RedisTestServer.with { demoted in
-                try await RedisLocks.with(.node(demoted.url), configuration: .fourSecondsPerRequest) { locks in
+                let log = InMemoryLogHandler()
+                let logger = Logger(label: "test", factory: { _ in log })
+                try await RedisLocks.with(.node(demoted.url), configuration: .fourSecondsPerRequest, logger: logger) {
+                    locks in
                     try await locks.withLock("x") { _ in }
                     _ = try demoted.command("REPLICAOF", "127.0.0.1", "\(master.port)")
+                    // A short wait could end before the client has reconnected and asked for the role.
+                    let first = Task { try await locks.acquire("x", wait: .patient) }
+                    try await waitUntil("the client has noticed") { log.entries.contains { $0.isAboutRole } }
+                    first.cancel()
+                    _ = await first.result
                     let refused = try await #require(throws: LockError.self) {
-                        _ = try await locks.acquire("x", wait: .upTo(.seconds(2)))
+                        _ = try await locks.acquire("x", wait: .upTo(.milliseconds(50)))
                     }
                     #expect(refused.code == .quorumUnreachable)
                     #expect("\(refused)".contains("not a master"))
@@ -126,10 +134,14 @@ struct RefusalTests {
         "When an address moves to another server, the new server notifies waiters, although the old server is still up",
         arguments: [Duration.seconds(600), .milliseconds(300)])
     func failoverByName(patience: Duration) async throws {
+        // The new server may accept the old subscriber's id, and then only this timeout shows that nothing arrives.
+        let configuration = RedisLocks.Configuration.withoutPause.with {
+            $0.fixedTimers.notificationTimeout = .seconds(2)
+        }
         try await RedisTestServer.with { old in
             try await RedisTestServer.with { new in
                 try await FaultProxy.with(to: old.port) { proxy in
-                    try await RedisLocks.with(.node(proxy.url), configuration: .withoutPause) { locks in
+                    try await RedisLocks.with(.node(proxy.url), configuration: configuration) { locks in
                         for server in [old, new] { try server.command("SET", "x", "foreign", "PX", "600000") }
                         async let waiting = locks.acquire("x", eachTimeFor: patience)
                         try await old.waitUntilRegistered()
@@ -148,7 +160,10 @@ struct RefusalTests {
     @Test("A waiter notices that its master has become a replica, although the replica keeps replying \"held\"")
     func demotedWhileWaiting() async throws {
         let log = InMemoryLogHandler()
-        try await withLocks(configuration: .withoutPause, logger: Logger(label: "test", factory: { _ in log })) {
+        let configuration = RedisLocks.Configuration.withoutPause.with {
+            $0.fixedTimers.roleCheckInterval = .milliseconds(100)
+        }
+        try await withLocks(configuration: configuration, logger: Logger(label: "test", factory: { _ in log })) {
             demoted, locks in
             _ = try demoted.command("SET", "x", "foreign")
             try await locks.connect()

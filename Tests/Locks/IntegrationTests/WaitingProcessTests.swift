@@ -12,14 +12,14 @@ struct WaitingProcessTests {
             try await withTemporaryDirectory { folder in
                 let holder = try StepWorker(
                     "holder", "acquire,gate:never", urls: [server.url], store: server, folder: folder, firstID: 0,
-                    ttl: .seconds(15))
+                    ttl: .seconds(60))
                 let token = try #require(Int64(try await holder.wait(for: "done acquire ")))
                 let others = try (0..<2).map { _ in try RedisLocks(.node(server.url), configuration: .patient) }
                 let order = VisitLog()
                 let tasks = ([locks] + others).flatMap { client in
                     (0..<4).map { _ in
                         Task {
-                            try await client.withLock("x", wait: .patient) { lease in
+                            try await client.withLock("x", wait: .upTo(.seconds(600))) { lease in
                                 order.enter(lease.fencingToken)
                                 order.leave()
                             }
@@ -27,20 +27,19 @@ struct WaitingProcessTests {
                     }
                 }
                 try await server.waitUntilTracking(clients: 3)
-                // Kills the holder right after a renewal, so that most of its lease remains.
-                try await waitUntil("a renewal is nearly due") { try server.remaining("x") < 11_500 }
-                try await waitUntil("the holder has renewed") { try server.remaining("x") > 12_500 }
                 try holder.process.kill()
-                try await waitUntil("all clients have registered again") { try server.registrationCount() >= 3 }
+                try await waitUntil("all clients have registered") { try server.registrationCount() >= 3 }
                 let asked = try await server.settledCount()
                 try await Task.sleep(for: .seconds(1))  // sleep: the test checks that no waiter polls
                 #expect(try server.commands()["evalsha", default: 0] == asked)
                 #expect(try server.remaining("x") > 0, "the key must not have expired yet")
+                // Skips most of the lease, which is long so that it outlasts stalls.
+                try server.command("PEXPIRE", "x", "1000")
                 try await waitUntil("a waiter gets the lock") { !order.tokens.isEmpty }
                 for task in tasks { try await task.value }
-                // Each client asks once on its timer and once on the server's notification. Each of the 12 grants then
-                // costs up to four calls: a release, and an acquire from each client that the release wakes.
-                #expect(try server.commands()["evalsha", default: 0] - asked <= 3 * 2 + 12 * 4)
+                // Each client asks for the new expiry, on its timer and on the server's notification. Each of the 12
+                // grants then costs up to four calls: a release, and an acquire from each client that it wakes.
+                #expect(try server.commands()["evalsha", default: 0] - asked <= 3 * 3 + 12 * 4)
                 #expect(order.overlaps == 0 && order.tokens.count == 12 && order.tokens.allSatisfy { $0 > token })
                 for other in others { await other.shutdown() }
             }
@@ -54,21 +53,26 @@ struct WaitingProcessTests {
                 let holder = try StepWorker(
                     "holder", "acquire,gate:never", urls: quorum.urls, store: quorum.servers[0], folder: folder,
                     firstID: 0,
-                    ttl: .seconds(15))
+                    ttl: .seconds(60))
                 let token = try #require(Int64(try await holder.wait(for: "done acquire ")))
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
-                async let waiting = locks.acquire("x", wait: .patient)
-                for server in quorum.servers { try await server.waitUntilRegistered() }
+                async let waiting = locks.acquire("x", wait: .upTo(.seconds(600)))
+                try await waitUntil("all nodes track") { try await locks.engine.trackingNodeCount(for: "x") == 3 }
+                try await waitUntil("a majority has registered the name") {
+                    try quorum.servers.count { try $0.registeredCount() > 0 } >= 2
+                }
                 try holder.process.kill()
                 var asked: [Int] = []
                 for server in quorum.servers { asked.append(try await server.settledCount()) }
                 try await Task.sleep(for: .seconds(1))  // sleep: the test checks that no waiter polls
                 #expect(try quorum.servers.map { try $0.evaluations } == asked)
                 #expect(try quorum.holders(of: "x") == [0, 1, 2], "the key must not have expired yet")
+                // Skips most of the lease, which is long so that it outlasts stalls.
+                for server in quorum.servers { try server.command("PEXPIRE", "x", "1000") }
                 let lease = try await waiting
                 #expect(lease.fencingToken > token)
-                // Allows for one attempt when a majority should be free, and a few more if the nodes' clocks differ
-                // slightly.
+                // Allows for one attempt at the new expiry, one when a majority should be free, and a few more if the
+                // nodes' clocks differ slightly.
                 for (server, asked) in zip(quorum.servers, asked) { #expect(try server.evaluations - asked <= 16) }
                 try await lease.release()
             }

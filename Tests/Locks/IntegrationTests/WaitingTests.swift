@@ -15,9 +15,9 @@ struct WaitingTests {
             try server.command("SET", "job", "foreign", "PX", "600000")
             async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
             try await server.waitUntilRegistered()
-            let before = try server.commands()
+            let before = try server.commandsBesidesProbes()
             try await Task.sleep(for: .seconds(1))  // sleep: what happens meanwhile is the subject
-            #expect(try server.commands() == before)
+            #expect(try server.commandsBesidesProbes() == before)
             try server.command("DEL", "job")
             let lease = try await waiting
             let after = try server.commands()
@@ -26,19 +26,22 @@ struct WaitingTests {
         }
     }
 
-    @Test("A holder that was killed is followed by a waiter that asked three times in all")
+    @Test("A holder that was killed is followed by a waiter that does not poll")
     func expiry() async throws {
         try await withLocks { server, locks in
             try await locks.acquire("warm").release()
             // Another waiter turns tracking on, because a waiter polls until then.
             try await whileWaiting(server, locks) {
                 let before = try server.commands()["evalsha", default: 0]
-                // Time enough to be refused, and to be told of changes.
-                try server.command("SET", "other", "dead", "PX", "5000")
-                let lease = try await locks.acquire("other", wait: .upTo(.seconds(600)))
+                try server.command("SET", "other", "dead", "PX", "600000")
+                async let waiting = locks.acquire("other", wait: .upTo(.seconds(600)))
+                try await server.waitUntilRegistered(2)
+                try server.command("PEXPIRE", "other", "1000")
+                let lease = try await waiting
                 let asked = try server.commands()["evalsha", default: 0] - before
-                // Refused, registered, taken. The server may notice the expiry just before or just after our own clock.
-                #expect((3...4).contains(asked))
+                // Refused, registered, taken, and a look at the new expiry unless a stall has outlasted it. The server
+                // may notice the expiry just before or just after our own clock.
+                #expect((3...5).contains(asked))
                 try await lease.release()
             }
         }
@@ -67,7 +70,7 @@ struct WaitingTests {
                 Task { try await locks.acquire("job:\(index)", wait: .upTo(.seconds(600))) }
             }
             try await server.waitUntilRegistered(60)
-            _ = try await server.settledCount()
+            try await locks.waitUntilParked(60)
             let before = await locks.engine.writeCount
             try server.command("FLUSHALL")
             for task in tasks { _ = try await task.value }
@@ -119,11 +122,11 @@ struct WaitingTests {
                 Task { try await locks.withLock("job:\(index % 50)", wait: .upTo(.seconds(600))) { _ in } }
             }
             try await server.waitUntilRegistered(50)
-            _ = try await server.settledCount()
-            let before = try server.commands()
+            try await locks.waitUntilParked(200)
+            let before = try server.commandsBesidesProbes()
             for task in tasks { task.cancel() }
             for task in tasks { await #expect(throws: CancellationError.self) { try await task.value } }
-            #expect(try server.commands() == before)
+            #expect(try server.commandsBesidesProbes() == before)
         }
     }
 
@@ -160,12 +163,13 @@ struct WaitingTests {
         "A proxy that allows tracking and tells nothing is found out; whoever waits asks by time until it tells",
         arguments: [Duration.seconds(600), .milliseconds(300)])
     func mute(patience: Duration) async throws {
+        let configuration = RedisLocks.Configuration.patient.with { $0.fixedTimers.notificationTimeout = .seconds(1) }
         let handler = InMemoryLogHandler()
         let logger = Logger(label: "test", factory: { _ in handler })
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
                 proxy.muteUnasked()
-                try await RedisLocks.with(.node(proxy.url), configuration: .patient, logger: logger) { locks in
+                try await RedisLocks.with(.node(proxy.url), configuration: configuration, logger: logger) { locks in
                     try server.command("SET", "job", "foreign", "PX", "600000")
                     async let waiting = locks.acquire("job", eachTimeFor: patience)
                     try await waitUntil("it is found out") { Self.failures(in: handler) > 0 }
@@ -352,6 +356,11 @@ struct WaitingTests {
             }
         }
     }
+}
+
+extension RedisTestServer {
+    /// A client probes a quiet subscription every ten seconds by subscribing again.
+    fileprivate func commandsBesidesProbes() throws -> [String: Int] { try commands().filter { $0.key != "subscribe" } }
 }
 
 /// Runs `body` while a task of `locks` waits for a name of somebody else's; then the name is free.

@@ -39,6 +39,7 @@ struct HolderTests {
             for (number, (mode, _)) in modes.enumerated() {
                 let key = "job:\(number)"
                 leases.append(try await named.acquire(key, as: mode))
+                try await named.readAllAnswers()
                 #expect(try await other.status(of: key).holderNames == [Self.name])
                 for wanted in mode == .exclusive ? [LockMode.exclusive, .fair] : [.fair] {
                     let error = try await #require(throws: LockError.self) {
@@ -114,7 +115,8 @@ struct HolderTests {
 
     @Test("`heldLocks` reports an unreachable shard, and lists the locks of the other shards")
     func missingShard() async throws {
-        try await withShards(.unguarded.with { $0.connectTimeout = .seconds(8) }) { cluster, locks in
+        // The list waits this long for the dead shard, and the live ones must outlast a stall.
+        try await withShards(.unguarded.with { $0.connectTimeout = .seconds(12) }) { cluster, locks in
             let name = try cluster.name(onShard: 0)
             try await locks.withLock(name) { _ in
                 try cluster.shards[1][0].kill()

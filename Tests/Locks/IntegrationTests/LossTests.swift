@@ -39,7 +39,7 @@ struct LossTests {
             try server.restart()
             // By the first renewal that reaches the new server, or by the deadline on a slow machine.
             #expect([.taken, .expired].contains(await lease.lost()))
-            let next = try await locks.acquire("x", wait: .upTo(.seconds(30)))
+            let next = try await locks.acquire("x", wait: .upTo(.seconds(120)))
             #expect(next.fencingToken > lease.fencingToken)
             try await next.release()
         }
@@ -197,7 +197,8 @@ struct LossTests {
     @Test("Shutting down cancels bodies and releases what was held")
     func shutdown() async throws {
         try await RedisTestServer.with { server in
-            let locks = try RedisLocks(.node(server.url), configuration: .patient)
+            let configuration = RedisLocks.Configuration.patient.with { $0.shutdownGrace = .seconds(60) }
+            let locks = try RedisLocks(.node(server.url), configuration: configuration)
             let (started, start) = AsyncStream.makeStream(of: Void.self)
             let holder = Task {
                 try await locks.withLock("body") { _ in

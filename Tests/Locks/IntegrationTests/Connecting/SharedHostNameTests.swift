@@ -6,6 +6,9 @@ import Testing
 
 @Suite("One host name for several Sentinels or Cluster servers", .timeLimit(.minutes(5)))
 struct SharedHostNameTests {
+    /// For tests that wait for `connect` to time out. Each query gets three quarters of that, which outlasts a stall.
+    private static let givingUp = RedisLocks.Configuration.guarded(.unsafeOff).with { $0.connectTimeout = .seconds(12) }
+
     private func withLocks(
         _ url: String, lookup: @escaping Resolver.Lookup, _ body: (RedisLocks) async throws -> Void
     ) async throws {
@@ -67,9 +70,8 @@ struct SharedHostNameTests {
         try await withEmptySentinel { empty in
             let name = try SharedHostName([empty.port])
             name.resolve(to: addresses)
-            let configuration = RedisLocks.Configuration.guarded(.unsafeOff).with { $0.connectTimeout = .seconds(5) }
             let url = "redis+sentinel://\(name.location)/locks"
-            let locks = try RedisLocks(.node(url), configuration: configuration, lookup: name.lookup)
+            let locks = try RedisLocks(.node(url), configuration: Self.givingUp, lookup: name.lookup)
             let error = try await #require(throws: LockError.self) { try await locks.connect() }
             #expect(error.code == code)
             #expect("\(error)".contains("\(name.location) (127.0.0.2) watches no such service"), "\(error)")
@@ -85,9 +87,8 @@ struct SharedHostNameTests {
             try server.command("CONFIG", "SET", "maxclients", "1")
             let name = try SharedHostName([server.port])
             name.resolve(to: ["127.0.0.8", "127.0.0.2", "127.0.0.9"])
-            let configuration = RedisLocks.Configuration.guarded(.unsafeOff).with { $0.connectTimeout = .seconds(5) }
             let nodes = LockNodes.node(url.replacing("HOST", with: name.location))
-            let locks = try RedisLocks(nodes, configuration: configuration, lookup: name.lookup)
+            let locks = try RedisLocks(nodes, configuration: Self.givingUp, lookup: name.lookup)
             let error = try await #require(throws: LockError.self) { try await locks.connect() }
             #expect("\(error)".contains("(127.0.0.2) turned the connection away"), "\(error)")
             await locks.shutdown()

@@ -24,7 +24,7 @@ package enum RealTime {
         /// A test that waits for a periodic check sets that check's interval itself.
         package static var patient: FixedTimers {
             var timers = FixedTimers()
-            timers.stallBound = .seconds(15)
+            timers.stallBound = .seconds(12)
             timers.longestReplicaWait = .seconds(15)
             timers.replicaWaitMargin = .seconds(15)
             timers.replicaCheckInterval = .seconds(3_600)
@@ -60,12 +60,12 @@ extension RedisLocks.Configuration {
         patient.with { $0.ttl = RealTime.shortestPatientTTL }.timingOut(after: .seconds(4))
     }
 
-    /// Sets the node timeout. As by default, a connection is replaced soon after a request on it has timed out.
+    /// Sets the node timeout. As by default, a connection is replaced when a request on it times out.
     package func timingOut(after timeout: Duration) -> RedisLocks.Configuration {
         with { configuration in
             configuration.nodeTimeout = timeout
             #if ROOT_PACKAGE
-                configuration.fixedTimers.stallBound = max(timeout, FixedTimers().stallBound)
+                configuration.fixedTimers.stallBound = max(timeout * 0.8, FixedTimers().stallBound)
             #endif
         }
     }

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh
+# shellcheck shell=bash disable=SC2154 # the variables are those of scripts/test and phases.sh
 # For scripts/test: how its phases run tests and programs.
 
 # Tests that depend on short real-time intervals have this suffix in their function's name.
@@ -25,7 +25,8 @@ test_package() (
 
 launch_tests() {
     settle_disk
-    limited --signal=INT 1800 env "TMPDIR=$for_tests" "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$width" "$@"
+    limited --signal=INT 1800 ${stall:+"$ROOT/scripts/test.d/stall.py" "$stall"} \
+        env "TMPDIR=$for_tests" "SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$width" "$@"
 }
 
 # run_tests PACKAGE ARGUMENT...: also records which tests have run, for check_tiers.

@@ -144,7 +144,7 @@ summarize() {
     [[ ! -s $logs/warnings ]] || printf '%s\n' '== Warnings' "$(sort -u "$logs/warnings")"
     # Repeat the failures, because some CI systems show only the end of a long log.
     [[ ! -s $logs/failures ]] || printf '%s\n' '== The first failures of each phase' "$(<"$logs/failures")"
-    [[ -z $failed_phases ]] || echo "Failed: ${failed_phases#, }"
+    [[ -z $failed_phases ]] || printf '%s\n' "REDIS_LOCKS_SEED was $REDIS_LOCKS_SEED." "Failed: ${failed_phases#, }"
     printf '%s passed, %s failed\n' "$passed" "$failed"
     [[ $failed -eq 0 ]]
 }

@@ -56,21 +56,29 @@ docs_phases() {
 # The phases that --ci and --full add to the first tier.
 later_phases() {
     local part
+    if [[ -n $stall ]]; then
+        longer_suite_phases
+        return
+    fi
     [[ -n $parts ]] || ci_phases
     for part in $all_parts; do
         if has_part "$part"; then "part_${part//-/_}"; fi
     done
 }
 
+longer_suite_phases() {
+    local skipped="$first_tier_tests|$torture|$pooler|$all_zones|$alert_drills"
+    $phase locks,reservations root "the library's other tests" patient_tests . --filter "$library_tests" --skip "$skipped"
+    $phase cli,service examples "the programs' other tests" patient_tests Examples --filter "$examples_tests" --skip "$skipped"
+}
+
 ci_phases() {
-    local script skipped
-    skipped="$first_tier_tests|$torture|$pooler|$all_zones|$alert_drills"
+    local script
     $phase all - scripts/check scripts/check
     $phase all - scripts/lint scripts/lint
     for script in scripts/tests/*.sh; do $phase cli - "$script" limited 600 "$script"; done
-    $phase locks,reservations root "the library's other tests" patient_tests . --filter "$library_tests" --skip "$skipped"
+    longer_suite_phases
     [[ -n $areas ]] || docs_phases root
-    $phase cli,service examples "the programs' other tests" patient_tests Examples --filter "$examples_tests" --skip "$skipped"
     $phase locks,reservations thread_sanitizer 'thread sanitizer' thread_sanitizer_on_first_tier
     $phase reservations fleet 'a shop beside the latest release' limited 600 Tests/Compatibility/mixed-fleet --shop
     $timed_phase locks,reservations root 'the library in real time' real_time_tests . "$library_tests"

@@ -51,7 +51,7 @@ mkdir -p "$4/bin"
 for program in redis-server valkey-server postgres; do ln -s /bin/echo "$4/bin/$program"; done
 FAKE
 chmod +x "$work"/bin/*
-for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh,test.d/{alembic,alerts,cronsim,browser,openapi,bench,fresh-system}.sh} \
+for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh,test.d/stall.py,test.d/{alembic,alerts,cronsim,browser,openapi,bench,fresh-system}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{mixed-fleet,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
     {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
@@ -133,6 +133,12 @@ check 'locks --unit succeeds' answers 0 locks --unit
 check 'locks --unit builds only the tests that need no server' called 'only ReactorTests,RedisLocksTests,'
 for call in ReservationsTests --build-tests 'check  [' 'lint  [' Examples -Xswiftc .build-debug; do check "locks --unit does not use $call" spared "$call"; done
 check '--ci together with --full is refused' answers 64 --ci --full
+
+check 'a run with stalls succeeds' answers 0 locks --ci --stall 7
+check 'the first tier and the other tests run under the stalls' test "$(grep -c '^stall.py 7 env ' "$work/calls")" -eq 2
+for call in '.*InRealTime' sanitize mixed-fleet; do check "a run with stalls does not run $call" spared "$call"; done
+check '--stall without a number is refused' answers 64 --stall --ci
+check '--stall together with --full is refused' answers 64 --full --stall=7
 
 check 'a run of the areas reservations and docs succeeds' answers 0 reservations docs
 for call in '^(CTests)' check-docs; do check "a run of reservations and docs includes $call" called "$call"; done

@@ -90,7 +90,8 @@ extension RedisTestCluster {
                 switch try replica.send(kind.command) {
                 // A replica also reports this for a live master, until it has connected to the master's cluster bus.
                 case .error(let message) where message.contains("is down or failed"): break
-                case .error(let message): throw TestSupportError(message)
+                // The previous request may have succeeded just now, and a master refuses the command.
+                case .error(let message): if try !replica.isMaster() { throw TestSupportError(message) }
                 default: asked = .now
                 }
             }

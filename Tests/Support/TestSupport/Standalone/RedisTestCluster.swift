@@ -7,7 +7,8 @@ package final class RedisTestCluster: Sendable {
         package var shards: Int
         /// The number of replicas of each master.
         package var replicas: Int
-        /// `cluster-node-timeout`: a killed master is replaced a second or two after this.
+        /// `cluster-node-timeout`: a killed master is replaced a second or two after this. The default outlasts a
+        /// stall. A longer one would delay the repetition of a failed election, which takes four times as long.
         package var nodeTimeout: Duration
         /// `cluster-require-full-coverage`: a shard without a master stops the others.
         package var requiresFullCoverage = false

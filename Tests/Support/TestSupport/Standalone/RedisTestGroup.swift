@@ -216,10 +216,11 @@ package final class RedisTestGroup: Sendable {
         }
     }
 
-    private func waitForSuccessor() async throws -> RedisTestServer {
+    private func waitForSuccessor(meanwhile: () throws -> Void = {}) async throws -> RedisTestServer {
         try await waitUntil("the Sentinels name another master") {
             let ports = Set(try sentinels.filter(\.isAnswering).map { try view(of: $0)["port"] })
             guard ports.count == 1, let named = replicas.first(where: { ports.contains("\($0.port)") }) else {
+                try meanwhile()
                 return false
             }
             state.withLock { $0.master = named }
@@ -238,7 +239,18 @@ package final class RedisTestGroup: Sendable {
         try await waitUntil("a Sentinel begins a failover") {
             try sentinel.send(["SENTINEL", "FAILOVER", options.service]) == .text("OK")
         }
-        return try await waitForSuccessor()
+        return try await waitForSuccessor {
+            if try hasGivenUp(sentinel) { _ = try sentinel.send(["SENTINEL", "FAILOVER", options.service]) }
+        }
+    }
+
+    /// Whether a failover has timed out, as after a stall, and all Sentinels have seen its promotion undone.
+    private func hasGivenUp(_ leader: RedisTestServer) throws -> Bool {
+        let fields = try view(of: leader)
+        guard fields["port"] == "\(master.port)", fields["flags"] == "master" else { return false }
+        return try sentinels.filter(\.isAnswering).allSatisfy { sentinel in
+            try knownReplicas(of: sentinel).allSatisfy { $0["role-reported"] != "master" }
+        }
     }
 
     /// The server on which all Sentinels agree.
@@ -270,6 +282,12 @@ package final class RedisTestGroup: Sendable {
         Self.pairs(try sentinel.send(["SENTINEL", "MASTER", options.service]))
     }
 
+    /// The entries of `SENTINEL REPLICAS`.
+    private func knownReplicas(of sentinel: RedisTestServer) throws -> [[String: String]] {
+        guard case .array(let known) = try sentinel.send(["SENTINEL", "REPLICAS", options.service]) else { return [] }
+        return known.map(Self.pairs)
+    }
+
     private static func pairs(_ reply: TestReply) -> [String: String] {
         guard case .array(let words) = reply else { return [:] }
         let pairs = stride(from: 1, to: words.count, by: 2).map { ("\(words[$0 - 1])", "\(words[$0])") }
@@ -279,9 +297,10 @@ package final class RedisTestGroup: Sendable {
     private func startWatching() async throws {
         _ = try await RedisTestServer.inParallel(sentinels) { [options, master] sentinel in
             // These settings let the Sentinels find each other sooner, and keep a busy machine from putting them in
-            // TILT mode for 30 s.
+            // TILT mode for 30 s. The short period ends a TILT mode that a stall has caused since their start.
             try sentinel.command(
-                "SENTINEL", "DEBUG", "PUBLISH-PERIOD", "500", "INFO-PERIOD", "500", "TILT-TRIGGER", "600000")
+                "SENTINEL", "DEBUG", "PUBLISH-PERIOD", "500", "INFO-PERIOD", "500", "TILT-TRIGGER", "600000",
+                "TILT-PERIOD", "1")
             let service = options.service
             try sentinel.command(
                 "SENTINEL", "MONITOR", service, "127.0.0.1", "\(master.port)", "\(options.sentinels / 2 + 1)")
@@ -296,10 +315,8 @@ package final class RedisTestGroup: Sendable {
         }
         for sentinel in sentinels {
             try await waitUntil("a Sentinel knows the replicas and the other Sentinels") {
-                guard case .array(let known) = try sentinel.send(["SENTINEL", "REPLICAS", options.service]) else {
-                    return false
-                }
-                return try known.count { Self.pairs($0)["master-link-status"] == "ok" } == options.replicas
+                let linked = try knownReplicas(of: sentinel).count { $0["master-link-status"] == "ok" }
+                return try linked == options.replicas
                     && view(of: sentinel)["num-other-sentinels"] == "\(sentinels.count - 1)"
             }
         }

@@ -19,7 +19,7 @@ struct PromotionTests {
     @Test("A holder leaves an old primary that stays up, and the new one pauses")
     func oldPrimaryStays() async throws {
         try await withPair { _, replica, address in
-            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+            try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
                 try await locks.connect()
                 try replica.command("REPLICAOF", "NO", "ONE")
                 let lease = try await locks.acquire("a")
@@ -34,7 +34,7 @@ struct PromotionTests {
     @Test("An idle client leaves it, too")
     func idleClient() async throws {
         try await withPair { primary, replica, address in
-            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+            try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
                 try await locks.connect()
                 try replica.command("REPLICAOF", "NO", "ONE")
                 address.lead(to: replica.port)
@@ -48,7 +48,7 @@ struct PromotionTests {
     func laterReplica() async throws {
         try await withServers(2) { servers in
             try await FaultProxy.with(to: servers[0].port) { address in
-                try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+                try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
                     try await locks.connect()
                     try servers[0].command("CONFIG", "SET", "repl-diskless-sync-delay", "0")
                     try servers[1].command("REPLICAOF", "127.0.0.1", "\(servers[0].port)")
@@ -109,7 +109,7 @@ struct PromotionTests {
     @Test("The death of a replica stops nothing, and no lock waits for a replica")
     func deadReplica() async throws {
         try await withPair { _, replica, address in
-            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+            try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
                 let lease = try await locks.acquire("a")
                 try replica.kill()
                 try await waitUntil("the client has asked the address") { address.seen.connections > 2 }
@@ -123,7 +123,12 @@ struct PromotionTests {
     @Test("An acquire succeeds although an unanswered check of the replicas makes the client replace its connection")
     func stallDuringCheck() async throws {
         try await withPair { _, _, address in
-            try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
+            // The connection is replaced before the acquire times out, but not because of a stalled machine.
+            let configuration = RedisLocks.Configuration.watchful.with {
+                $0.fixedTimers.checkTimeout = .seconds(9)
+                $0.fixedTimers.stallBound = .seconds(9)
+            }
+            try await RedisLocks.with(.node(address.url), configuration: configuration) { locks in
                 try await locks.withLock("first") { _ in }
                 let silent = try #require(address.seen.requests(.acquire).last).connection
                 address.set(.replies) { $0.connection == silent ? .hold : .pass }
@@ -144,6 +149,16 @@ struct PromotionTests {
             #expect(["`failoverGuard`", "redis+cluster://"].allSatisfy { error?.message.contains($0) == true })
             let attempt = try await stranger(at: url, .guarded(.unsafeOff))
             #expect(attempt == .granted)
+        }
+    }
+}
+
+extension RedisLocks.Configuration {
+    /// For tests that wait for a check of the server's replicas.
+    fileprivate static var watchful: RedisLocks.Configuration {
+        patient.with {
+            $0.fixedTimers.replicaCheckInterval = .milliseconds(200)
+            $0.fixedTimers.replicaCheckIntervalWithoutReplicas = .milliseconds(200)
         }
     }
 }

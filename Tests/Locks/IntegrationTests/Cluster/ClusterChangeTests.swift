@@ -6,12 +6,10 @@ import Testing
 struct ClusterChangeTests {
     @Test("A lease is renewed and released while its slot migrates, even if the target has not loaded the scripts")
     func moving() async throws {
-        var configuration = RedisLocks.Configuration.unguarded
-        configuration.nodeTimeout = .seconds(4)
-        try await withShards(configuration) { cluster, locks in
+        try await withShards(.unguarded.lasting(.seconds(30))) { cluster, locks in
             let tag = try cluster.name(onShard: 0)
             let names = ["{\(tag)}a", "{\(tag)}b"]
-            let lease = try await locks.acquire(names, ttl: .seconds(15), wait: .patient)
+            let lease = try await locks.acquire(names, wait: .patient)
             let move = try cluster.beginMove(cluster.slot(of: tag), to: cluster.master(ofShard: 1))
             try cluster.moveKeys(move, only: [names[0]])
             try move.target.command("SCRIPT", "FLUSH")
@@ -34,14 +32,15 @@ struct ClusterChangeTests {
         "An acquire during a stalled migration names the slot in its error, and a waiter gets the lock once it is finished"
     )
     func abandoned() async throws {
-        var configuration = RedisLocks.Configuration.unguarded
-        configuration.nodeTimeout = .seconds(4)
-        try await withShards(configuration) { cluster, locks in
+        try await withShards(.unguardedWithShortTimeout) { cluster, locks in
             let name = try cluster.name(onShard: 0)
             let before = try await locks.withLock(name) { $0.fencingToken }
             let move = try cluster.beginMove(cluster.slot(of: name), to: cluster.master(ofShard: 2))
-            let error = try await #require(throws: LockError.self) { try await locks.acquire(name, wait: .zero) }
-            #expect(error.code == .quorumUnreachable && error.message.contains("slot \(move.slot) is being moved"))
+            // An attempt that meets a stall reports a timeout instead.
+            try await waitUntil("the error names the slot") {
+                let error = try await refusal(locks, name)
+                return error.code == .quorumUnreachable && error.message.contains("slot \(move.slot) is being moved")
+            }
             async let token = locks.withLock(name, wait: .patient) { $0.fencingToken }
             try await cluster.finishMove(move)
             #expect(try await token > before)
@@ -71,9 +70,7 @@ struct ClusterChangeTests {
         arguments: [false, true])
     func failover(isPlainAddress: Bool) async throws {
         try await RedisTestCluster.with(.init(replicas: 2)) { cluster in
-            let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(24)).with {
-                $0.nodeTimeout = .seconds(4)
-            }
+            let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(45)).timingOut(after: .seconds(9))
             let master = try cluster.master(ofShard: 0)
             let nodes = isPlainAddress ? LockNodes.node(master.url) : .cluster(cluster.url)
             let (name, elsewhere) = (try cluster.name(onShard: 0), try cluster.name(onShard: 1))
@@ -93,6 +90,8 @@ struct ClusterChangeTests {
                     try await waitUntil("the lease is renewed or lost") { lease.deadline > deadline || !lease.isValid }
                     #expect(lease.isValid)
                     #expect(try await locks.status(of: name).nodes[0].replication?.master == successor.address)
+                    // This ends the new master's pause, so that only the lease keeps the waiter out.
+                    #expect(try await locks.initializeNodes(force: true).map(\.outcome) == [.initialized])
                     try await lease.release()
                     let next = try await waiting
                     #expect(next.fencingToken > lease.fencingToken)

@@ -164,9 +164,7 @@ struct ClusterRoutingTests {
 
     @Test("A lease over several slots is lost when one of its names is deleted")
     func oneLost() async throws {
-        var configuration = RedisLocks.Configuration.unguarded
-        configuration.nodeTimeout = .seconds(4)
-        try await withShards(configuration) { cluster, locks in
+        try await withShards(.unguardedWithShortTimeout) { cluster, locks in
             let names = try cluster.namesOnAllShards()
             let lease = try await locks.acquire(names, ttl: .seconds(15), wait: .patient)
             try cluster.master(of: names[1]).command("DEL", names[1])
@@ -176,16 +174,15 @@ struct ClusterRoutingTests {
 
     @Test("A frozen shard delays no renewals on other shards, and an acquire that needs it leaves no keys on them")
     func shardDown() async throws {
-        var configuration = RedisLocks.Configuration.unguarded
-        configuration.nodeTimeout = .seconds(4)
-        try await withShards(configuration) { cluster, locks in
+        try await withShards(.unguardedWithShortTimeout) { cluster, locks in
             let names = try cluster.namesOnAllShards().sorted()
             let shard = try cluster.shard(of: names[2])
             let stalled = try await locks.acquire(
                 cluster.name(onShard: shard, "other"), ttl: .seconds(15), wait: .patient)
             let healthy = try await locks.acquire(
-                cluster.name(onShard: (shard + 1) % 3, "other"), ttl: .seconds(15), wait: .patient)
+                cluster.name(onShard: (shard + 1) % 3, "other"), ttl: .seconds(30), wait: .patient)
             let masters = try names.map(cluster.master(of:))
+            let deadline = healthy.deadline
             try masters[2].pause()
             let error = await #expect(throws: LockError.self) { try await locks.acquire(names, wait: .zero) }
             #expect(error?.code == .quorumUnreachable)
@@ -193,6 +190,9 @@ struct ClusterRoutingTests {
                 try (0..<2).allSatisfy { try masters[$0].command("EXISTS", names[$0]) == "0" }
             }
             #expect(await stalled.lost() == .expired)
+            try await waitUntil("the other lease is renewed or lost") {
+                healthy.deadline > deadline || !healthy.isValid
+            }
             #expect(healthy.isValid)
             try masters[2].resume()
             try await healthy.release()

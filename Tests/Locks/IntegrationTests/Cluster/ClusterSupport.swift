@@ -7,6 +7,9 @@ extension RedisLocks.Configuration {
         configuration.failoverGuard = .unsafeOff
         return configuration
     }
+
+    /// A request times out soon, but its connection is kept, so that the repetitions of a release outlast a stall.
+    static var unguardedWithShortTimeout: RedisLocks.Configuration { unguarded.with { $0.nodeTimeout = .seconds(4) } }
 }
 
 /// Starts a Cluster without replicas, and a client that by default has no failover guard.

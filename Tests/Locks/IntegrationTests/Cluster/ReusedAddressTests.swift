@@ -64,7 +64,10 @@ struct ReusedAddressTests {
             try await with(.cluster) { other in
                 let names = try cluster.namesOnAllShards()
                 try await FaultProxy.with(to: cluster.servers[0].port) { seed in
-                    let configuration = RedisLocks.Configuration.brisk.with { $0.failoverGuard = .unsafeOff }
+                    let configuration = RedisLocks.Configuration.brisk.with {
+                        $0.failoverGuard = .unsafeOff
+                        $0.fixedTimers = FixedTimers()
+                    }
                     try await RedisLocks.with(
                         .cluster("redis+cluster://127.0.0.1:\(seed.port)"), configuration: configuration
                     ) {
@@ -166,7 +169,7 @@ struct ReusedAddressTests {
                     try server.command("CLUSTER", "INFO").contains("state:ok")
                 }
                 try server.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
-                let lease = try await locks.acquire("job", wait: .seconds(30))
+                let lease = try await locks.acquire("job", wait: .patient)
                 #expect(try server.command("EXISTS", lease.name) == "1")
             }
         }

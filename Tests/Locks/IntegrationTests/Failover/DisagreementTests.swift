@@ -115,7 +115,8 @@ struct DisagreementTests {
             try await RedisTestServer.with { former in
                 try await withSentinels([(group.master, 2), (former, 1)]) { sentinels in
                     try await FaultProxy.with(to: sentinels[0].port) { balancer in
-                        try await RedisLocks.with(.sentinel(url([balancer.port])), configuration: .guarded()) { locks in
+                        let nodes = LockNodes.sentinel(url([balancer.port]))
+                        try await RedisLocks.with(nodes, configuration: .guardedWithShortWait()) { locks in
                             try await locks.initialize()
                             try await waitUntil("the poll after the subscription is over") {
                                 polls(through: balancer) > 1
@@ -178,7 +179,10 @@ struct DisagreementTests {
         try await withServers(2) { masters in
             try await withSentinels([(masters[0], 0), (masters[0], 0)]) { sentinels in
                 let nodes = LockNodes.sentinel(url(sentinels.map(\.port)))
-                let configuration = RedisLocks.Configuration.brisk.with { $0.failoverGuard = .unsafeOff }
+                let configuration = RedisLocks.Configuration.brisk.with {
+                    $0.failoverGuard = .unsafeOff
+                    $0.fixedTimers = FixedTimers()
+                }
                 try await RedisLocks.with(nodes, configuration: configuration) { locks in
                     try await locks.connect()
                     for server in [sentinels[0], masters[0]] { try server.kill() }
@@ -209,7 +213,7 @@ struct DisagreementTests {
                     let expected = agree ? "replicas: 0" : "\(sentinels[2].address) names \(masters[1].address)"
                     var text = ""
                     // The third Sentinel may respond after the first attempt.
-                    try await waitUntil("the error has \(expected)", within: .seconds(20)) {
+                    try await waitUntil("the error has \(expected)") {
                         text = "\(try await refusal(locks, wait: .zero))"
                         return text.contains(expected)
                     }

@@ -21,7 +21,7 @@ struct GuardRuleTests {
 
     @Test("A WAIT on a new connection does not confirm a grant that was written on the previous connection")
     func reconnection() async throws {
-        try await withManagedGroup { group, proxy, locks in
+        try await withManagedGroup(.guardedWithShortWait()) { group, proxy, locks in
             try await locks.withLock("warm", wait: .patient) { _ in }
             try group.cut(.silent)
             proxy.set(.requests) { $0.arguments.starts(with: ["WAIT", "1"]) ? .hold : .pass }
@@ -39,7 +39,7 @@ struct GuardRuleTests {
     @Test("500 concurrent acquires, more than a server reads at once, share WAIT commands")
     func batches() async throws {
         try await RedisTestGroup.with { group in
-            try await RedisLocks.with(.node(group.url), configuration: .guarded()) { locks in
+            try await RedisLocks.with(.node(group.url), configuration: .guardedWithShortWait()) { locks in
                 try await locks.initialize()
                 try group.master.command("CONFIG", "RESETSTAT")
                 // With the replicas frozen, the acquires queue up behind the first WAIT.
@@ -81,7 +81,9 @@ struct GuardRuleTests {
         "Behind a managed address, a lease moves from an isolated master to the new one, and the next grant follows the pause"
     )
     func managedAddress() async throws {
-        try await withManagedGroup(.guarded().lasting(.seconds(15))) { group, proxy, locks in
+        // The lease must outlast a renewal that fails, and a stall before and after it.
+        let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(40)).timingOut(after: .seconds(9))
+        try await withManagedGroup(configuration) { group, proxy, locks in
             let lease = try await locks.acquire("job", wait: .patient)
             try await group.waitForReplicas()
             try group.cut(.silent)
@@ -93,7 +95,7 @@ struct GuardRuleTests {
             #expect(try await locks.status(of: "job").nodes[0].replication?.term == group.master.term())
             try await lease.release()
             let token = try await locks.withLock("job", wait: .patient) { $0.fencingToken }
-            #expect(token > lease.fencingToken && ContinuousClock.now - promotion > .seconds(15))
+            #expect(token > lease.fencingToken && ContinuousClock.now - promotion > .seconds(40))
         }
     }
 

@@ -77,7 +77,9 @@ struct GuardSetUpTests {
     @Test("A single replica causes a notice, and while it is down, held leases expire and no lock is granted")
     func oneReplicaInRealTime() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
-            let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(8))
+            let configuration = RedisLocks.Configuration.guarded().lasting(.seconds(8)).with {
+                $0.fixedTimers = FixedTimers()
+            }
             try await RedisLocks.with(.node(group.url), configuration: configuration) { locks in
                 try await locks.initialize()
                 let notice = try await entry("The failover guard grants locks", of: group.url, configuration)
@@ -102,7 +104,7 @@ struct GuardSetUpTests {
                 error?.code == .quorumUnreachable
                     && error?.message.contains("`failoverGuard = .on(replicas: 4)`") == true)
             await locks.shutdown()
-            try await RedisLocks.with(.node(group.url), configuration: .guarded(.on(replicas: 4))) { locks in
+            try await RedisLocks.with(.node(group.url), configuration: .guardedWithShortWait(replicas: 4)) { locks in
                 try await locks.initialize()
                 try group.cut(.silent, Array(group.replicas[..<2]))
                 try await locks.withLock("job", wait: .patient) { _ in }

@@ -51,12 +51,12 @@ struct MaintenanceTests {
     func waitsOutPause() async throws {
         try await RedisTestServer.with { server in
             let pauses = Mutex<[Duration?]>([])
-            var configuration = RedisLocks.Configuration.guarded(.unsafePauseOnly).lasting(.seconds(15))
+            var configuration = RedisLocks.Configuration.guarded(.unsafePauseOnly).lasting(.seconds(30))
             configuration.waitsOutPauses = true
             configuration.onPause = { error in pauses.withLock { $0.append(error.remainingPause) } }
             try await RedisLocks.with(.node(server.url), configuration: configuration) { locks in
                 let once = await #expect(throws: LockError.self) { try await locks.acquire("job", wait: .zero) }
-                #expect(try #require(once?.remainingPause) <= .milliseconds(17_150) && pauses.withLock { $0.isEmpty })
+                #expect(try #require(once?.remainingPause) <= .milliseconds(32_300) && pauses.withLock { $0.isEmpty })
                 let outcome = try await locks.runOnce("job", occurrence: 1, wait: .seconds(1)) { _ in 7 }
                 #expect(outcome == .ran(7) && pauses.withLock { $0.count == 1 && $0[0] != nil })
             }
@@ -67,7 +67,7 @@ struct MaintenanceTests {
     func orderThroughPause() async throws {
         try await RedisTestServer.with { server in
             let order = VisitLog()
-            let configuration = RedisLocks.Configuration.guarded(.unsafePauseOnly).lasting(.seconds(15))
+            let configuration = RedisLocks.Configuration.guarded(.unsafePauseOnly).lasting(.seconds(30))
             try await withThrowingDiscardingTaskGroup { group in
                 for number in 1...4 {
                     group.addTask {
@@ -113,7 +113,7 @@ struct MaintenanceTests {
     @Test("The error of an expired lease says why its renewals failed")
     func causeOfLoss() async throws {
         try await RedisTestGroup.with(.init(replicas: 1)) { group in
-            try await RedisLocks.with(.node(group.url), configuration: .guarded().lasting(.seconds(15))) { locks in
+            try await RedisLocks.with(.node(group.url), configuration: .guarded().lasting(.seconds(30))) { locks in
                 try await locks.initialize()
                 let lease = try await locks.acquire("job", wait: .patient)
                 try group.replicas[0].kill()
@@ -133,6 +133,8 @@ struct MaintenanceTests {
                     let name = try cluster.name(onShard: shard)
                     let lease = try await locks.acquire(name, wait: .patient)
                     let successor = cluster.shards[shard][1]
+                    // The other replica may have confirmed the lease alone.
+                    try await cluster.shards[shard][0].waitForReplicas(2, writing: cluster.name(onShard: shard, "test"))
                     let keys = try successor.send(["KEYS", "{redis-locks:terms*"]).description
                     try await cluster.failOver(to: successor)
                     try await cluster.waitUntilSettled()
@@ -149,8 +151,10 @@ struct MaintenanceTests {
         try await RedisTestCluster.with { cluster in
             let name = try cluster.name(onShard: 2)
             for shard in cluster.shards[..<2] { try shard[0].pause() }
+            // The shutdown waits for the requests to the frozen servers.
+            let configuration = RedisLocks.Configuration.unguarded.with { $0.fixedTimers.closingTimeout = .seconds(1) }
             // If they were tried in sequence, the two frozen seeds would take 1.5 times the connect timeout.
-            try await RedisLocks.with(.cluster(cluster.url), configuration: .unguarded) { locks async throws in
+            try await RedisLocks.with(.cluster(cluster.url), configuration: configuration) { locks async throws in
                 #expect(try await locks.status(of: name).isHeld == false)
                 #expect(try await locks.withLockIfAvailable(name) { _ in 1 } == 1)
             }

@@ -14,7 +14,7 @@ struct SentinelTests {
         let handler = InMemoryLogHandler()
         var logger = Logger(label: "test", factory: { _ in handler })
         logger.logLevel = .trace
-        let configuration = RedisLocks.Configuration.guarded(.automatic).lasting(.seconds(24))
+        let configuration = RedisLocks.Configuration.guarded(.automatic)
         try await RedisTestGroup.with(options) { group in
             try await RedisLocks.with(.sentinel(group.url), configuration: configuration, logger: logger) { locks in
                 try await RedisLocks.with(.sentinel(group.url), configuration: configuration) { other in
@@ -27,6 +27,8 @@ struct SentinelTests {
                     let successor = try await group.waitForFailover()
                     try await lease.waitForRenewal()
                     #expect(try await locks.master(of: "job") == successor.address)
+                    // This ends the new master's pause, so that only the lease keeps the waiter out.
+                    #expect(try await locks.initializeNodes(force: true).map(\.outcome) == [.initialized])
                     try await lease.release()
                     #expect(try await waiting.fencingToken > lease.fencingToken)
                 }

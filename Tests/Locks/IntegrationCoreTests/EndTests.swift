@@ -53,14 +53,17 @@ struct EndTests {
                 }
             }
             try await waitUntil("everything is freed") { weak.isEmpty }
-            #expect(try server.command("EXISTS", "x", "y") == "0")
+            // The client does not wait for its last release. The limit is well below the ttl.
+            try await waitUntil("no lock is left", within: .seconds(30)) {
+                try server.command("EXISTS", "x", "y") == "0"
+            }
             #expect(weak.isEmpty)
         }
     }
 
     @Test("A request that has timed out is deallocated, even while the server is down")
     func lateRequest() async throws {
-        try await withLocks(configuration: .fourSecondsPerRequest) { server, locks in
+        try await withLocks(configuration: .patient.timingOut(after: .milliseconds(200)).closingSoon) { server, locks in
             try await locks.connect()
             try server.kill()
             let request = try locks.client.request(

@@ -48,9 +48,17 @@ import Testing
                 // Makes the servers appear to have been up for longer than a pause.
                 try await group.jumpClocks(by: .seconds(100))
                 var configuration = RedisLocks.Configuration.guarded(failoverGuard)
-                if failoverGuard == .unsafeOff { configuration.restartGuard = .unsafeOff }
-                return try await RedisLocks.with(.node(group.url), configuration: configuration) { old in
-                    try await old.initialize()
+                if failoverGuard == .unsafeOff {
+                    configuration.restartGuard = .unsafeOff
+                    // A renewal would tell the first holder that it has lost the lock.
+                    (configuration.ttl, configuration.maximumTTL) = (.seconds(900), .seconds(900))
+                }
+                try await RedisLocks.with(.node(group.url), configuration: configuration) { try await $0.initialize() }
+                // Only a client whose replicas will never confirm may be impatient with them.
+                var ofOld = configuration
+                if fault.guarded[0] == .unconfirmed { ofOld.fixedTimers.longestReplicaWait = .milliseconds(100) }
+                return try await RedisLocks.with(.node(group.url), configuration: ofOld) { old in
+                    try await old.connect()
                     try await group.waitForReplicas()
                     let first = try await strike(fault, group) { try await old.attempt("job") }
                     try await group.waitForReplicas(fault == .emptyRestart ? 2 : 1)

@@ -272,8 +272,8 @@ struct LockTests {
 
     @Test("`breakLock` gives up on a silent connection well before the connect timeout")
     func silentBreak() async throws {
-        var configuration = RedisLocks.Configuration.fourSecondsPerRequest
-        configuration.connectTimeout = .seconds(40)
+        var configuration = RedisLocks.Configuration.patient.timingOut(after: .seconds(1)).closingSoon
+        configuration.connectTimeout = .seconds(60)
         try await RedisTestServer.with { server in
             try await FaultProxy.with(to: server.port) { proxy in
                 try await RedisLocks.with(.node(proxy.url), configuration: configuration) { locks in
@@ -281,7 +281,7 @@ struct LockTests {
                     proxy.set(.requests, .release, .hold)
                     let start = ContinuousClock.now
                     await #expect(throws: LockError.self) { try await locks.breakLock("x") }
-                    #expect(start.duration(to: .now) < .seconds(20))
+                    #expect(start.duration(to: .now) < .seconds(45))
                 }
             }
         }

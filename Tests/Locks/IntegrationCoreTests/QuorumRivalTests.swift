@@ -5,16 +5,14 @@ import Testing
 /// Separate clients compete for one name. To the nodes, they look like separate processes.
 @Suite("Competing clients on a quorum of real servers", .timeLimit(.minutes(5)))
 struct QuorumRivalTests {
-    private func withRivals(_ body: (RedisTestQuorum, [RedisLocks]) async throws -> Void) async throws {
-        var configuration = RedisLocks.Configuration.patient
-        // Each client waits this long, once, for a node that is down.
-        configuration.nodeTimeout = .seconds(4)
+    private func withRivals(
+        _ configuration: RedisLocks.Configuration = .patient,
+        _ body: (RedisTestQuorum, [RedisLocks]) async throws -> Void
+    ) async throws {
         try await withNodes(configuration: configuration) { quorum, first in
-            try await quorum.withClient(configuration) { second in
-                try await quorum.withClient(configuration) { third in
-                    let rivals = [first, second, third]
-                    for rival in rivals { try await rival.connect() }
-                    try await body(quorum, rivals)
+            try await quorum.withReadyClient(configuration) { second in
+                try await quorum.withReadyClient(configuration) { third in
+                    try await body(quorum, [first, second, third])
                 }
             }
         }
@@ -22,7 +20,9 @@ struct QuorumRivalTests {
 
     @Test("With one node down, competing clients do not wait for it while each of them holds another node")
     func minorityDown() async throws {
-        try await withRivals { quorum, rivals in
+        // Each client waits for one timeout, once, for the node that is down.
+        let configuration = RedisLocks.Configuration.fourSecondsPerRequest.with { $0.wait = .patient }
+        try await withRivals(configuration) { quorum, rivals in
             try await quorum.pause([2])
             let tokens = try await withThrowingTaskGroup(of: Set<Int64>.self) { group in
                 for rival in rivals {

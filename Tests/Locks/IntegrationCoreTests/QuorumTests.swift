@@ -7,7 +7,9 @@ import Testing
 struct QuorumTests {
     @Test("Locking a free name costs each node one acquire and one release")
     func commandCounts() async throws {
-        try await withQuorum(3, configuration: .patient) { servers, locks in
+        // Requests pile up at a node that lags, and the client would then batch them.
+        let configuration = RedisLocks.Configuration.patient.with { $0.batchesRequests = false }
+        try await withQuorum(3, configuration: configuration) { servers, locks in
             try await locks.acquire("warm").release()
             try await locks.readAllAnswers()
             let before = try servers.map { try $0.commandCounts()["evalsha"] ?? 0 }

@@ -10,7 +10,9 @@ struct WakingTests {
     private static let ttl = 20_000_000
 
     /// Lets a task wait for a foreign lock, runs `body`, and then deletes that lock: the task must get it.
-    private static func whileWaiting(_ body: @Sendable (RedisTestServer) async throws -> Void) async throws {
+    private static func whileWaiting(
+        _ body: @Sendable (RedisTestServer, RedisLocks) async throws -> Void
+    ) async throws {
         var options = RedisTestServer.Options()
         options.users = ["locks on >secret ~* &* +@all"]
         try await RedisTestServer.with(options) { server in
@@ -18,8 +20,8 @@ struct WakingTests {
             try await RedisLocks.with(.node(url), configuration: .patient) { locks in
                 try server.command("SET", "job", "foreign", "PX", "\(ttl)")
                 async let waiting = locks.acquire("job", wait: .upTo(.seconds(600)))
-                try await server.waitUntilRegistered()
-                try await body(server)
+                try await locks.waitUntilParked()
+                try await body(server, locks)
                 try server.command("DEL", "job")
                 try await waiting.release()
             }
@@ -30,22 +32,23 @@ struct WakingTests {
         "Each renewal by the holder costs a waiter one refused acquire, and the waiter is still notified of the release"
     )
     func renewal() async throws {
-        try await Self.whileWaiting { server in
-            let asked = try await server.settledCount()
+        try await Self.whileWaiting { server, locks in
+            let asked = try server.calls(of: ["evalsha"])
             let before = try server.commands()
             for renewal in 1...3 {
                 try server.command("PEXPIRE", "job", "\(Self.ttl + 1_000 * renewal)")
                 try await server.waitUntilRegistered()
+                try await locks.waitUntilParked()
             }
-            #expect(try await server.settledCount() == asked + 3)
+            #expect(try server.calls(of: ["evalsha"]) == asked + 3)
             #expect(try server.commands()["xadd"] == before["xadd"])
         }
     }
 
     @Test("A waiter falls back to polling if the server refuses to track the name")
     func refusedRegistration() async throws {
-        try await Self.whileWaiting { server in
-            let asked = try await server.settledCount()
+        try await Self.whileWaiting { server, _ in
+            let asked = try server.calls(of: ["evalsha"])
             try server.command("ACL", "SETUSER", "locks", "-client|caching")
             try server.command("PEXPIRE", "job", "\(Self.ttl + 1_000)")
             try await waitUntil("the waiter polls") { try server.commands()["evalsha", default: 0] > asked + 1 }

@@ -18,14 +18,12 @@ import HistoryChecking
             try await withNodes(Self.nodes) { quorum, locks in
                 let lease = try await locks.acquire("x")
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
-                try await quorum.withClient { others in
-                    // Gives the client a baseline with which to compare the nodes' clocks later.
-                    try await others.acquire("y").release()
-                    try await others.readAllAnswers()
+                try await quorum.withReadyClient { others in
                     try await quorum.jumpClocks([0], by: .seconds(60) + .seconds(5))
                     let error = try await refusal(others)
                     #expect(error.code == .waitTimedOut, "the other nodes still hold the lock: \(error)")
-                    #expect(error.skews.allSatisfy { $0 > .seconds(60) && $0 < .seconds(70) })
+                    // The error names only the skew that is certain, and slow replies make that smaller.
+                    #expect(error.skews.allSatisfy { $0 > .seconds(30) && $0 < .seconds(70) })
                     #expect(lease.isValid)
                 }
                 try await quorum.waitUntilHeld("x", by: [1, 2])
@@ -37,20 +35,13 @@ import HistoryChecking
             "Row 14: a node whose clock is a minute ahead does not count towards a majority, and the error reports its skew"
         )
         func skewedVote() async throws {
-            // Long enough for a grant on a slow machine, and short enough to wait out a node that does not reply.
-            let configuration = RedisLocks.Configuration.patient.with { $0.nodeTimeout = .seconds(5) }
-            try await withNodes(.init(isProxied: true, hasClocks: true), configuration: configuration) {
-                quorum, locks in
+            try await withNodes(.init(isProxied: true, hasClocks: true)) { quorum, locks in
                 try await quorum.jumpClocks([0], by: .seconds(60))
-                // The client hears from every node once, so that it can compare their clocks.
-                try await locks.acquire("y", wait: .patient).release()
-                try await locks.readAllAnswers()
-                try quorum.servers[2].pause()
+                quorum.proxies[2].set(.requests, .acquire, .cut)
                 let error = try await refusal(locks)
                 #expect(error.code == .quorumUnreachable)
                 #expect(error.skews.count == 1)
                 #expect(error.description.contains("clock is off"), "\(error)")
-                try quorum.servers[2].resume()
             }
         }
 
@@ -76,7 +67,7 @@ import HistoryChecking
             "Row 15: if a node's clock goes back two minutes, its keys live longer, and a recently ended quarantine resumes"
         )
         func backwards() async throws {
-            try await withNodes(Self.nodes) { quorum, locks in
+            try await withNodes(.init(isProxied: true, hasClocks: true)) { quorum, locks in
                 // Makes the node appear to have booted 100 s ago.
                 let server = quorum.servers[0]
                 let now = try #require(Int(server.command("TIME").split(separator: "\n").first ?? ""))
@@ -87,8 +78,8 @@ import HistoryChecking
                 let left = try #require(Int(server.command("PTTL", "x")))
                 #expect(left > 120_000 && left <= 180_000)
                 try await lease.release()
-                try await quorum.kill([1])
-                try await quorum.withClient(.fourSecondsPerRequest) { others in
+                quorum.proxies[1].set(.requests, .acquire, .cut)
+                try await quorum.withClient { others in
                     let error = try await refusal(others, "y")
                     #expect(error.code == .quorumUnreachable)
                     #expect(error.quarantines.count == 1)
@@ -111,7 +102,7 @@ import HistoryChecking
                 // Otherwise a slow node might grant the lock only after its clock has jumped.
                 try await quorum.waitUntilHeld("x", by: [0, 1, 2])
                 try await quorum.jumpClocks([0, 1], by: .seconds(61))
-                try await quorum.withClient { others in
+                try await quorum.withReadyClient { others in
                     let second = recorder.begin(client: "b", names: ["x"])
                     let late = try await others.acquire("x", wait: .once)
                     recorder.granted(second, late)

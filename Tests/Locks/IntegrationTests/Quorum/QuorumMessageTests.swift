@@ -65,10 +65,10 @@ struct QuorumMessageTests {
         "Row 7: a Redlock node whose reply is lost does not count as a vote, is not asked again, and has its key released"
     )
     func replyLost() async throws {
-        try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
+        try await withNodes(.init(isProxied: true)) { quorum, locks in
             // With these tokens, a slow node has no reason to ask for a second round.
             try quorum.setTokens(of: "x", to: [1, 1, 1])
-            try await quorum.kill([2])
+            quorum.proxies[2].set(.requests, .acquire, .cut)
             quorum.proxies[0].set(.replies, .acquire, .cut)
             let error = try await refusal(locks)
             #expect(error.code == .quorumUnreachable)
@@ -84,7 +84,8 @@ struct QuorumMessageTests {
         arguments: [1, 2])
     func asymmetricPartitionInRealTime(cut: Int) async throws {
         // With a longer timeout, the client would close the silent connections before it sends the cleanup over them.
-        try await withNodes(.init(isProxied: true), configuration: cut == 1 ? .patient : .brisk) { quorum, locks in
+        let configuration: RedisLocks.Configuration = cut == 1 ? .patient.closingSoon : .brisk
+        try await withNodes(.init(isProxied: true), configuration: configuration) { quorum, locks in
             for proxy in quorum.proxies.prefix(cut) { proxy.set(.replies, .drop) }
             if cut == 1 {
                 try await locks.acquire("x").release()
@@ -103,7 +104,7 @@ struct QuorumMessageTests {
         try await RedisTestQuorum.with(.init(isProxied: true)) { quorum in
             try await quorum.withClient(.short(.seconds(4))) { locks in
                 _ = try await locks.initializeNodes()
-                try await locks.connect()
+                try await locks.connectToAllNodes()
                 for proxy in quorum.proxies { proxy.set(.requests, .release, .drop) }
                 try await quorum.pause([0, 1])
                 let error = try await refusal(locks)
@@ -279,7 +280,7 @@ struct QuorumMessageTests {
         "`connect`, `status` and `breakLock` succeed over a new connection if the old one has gone silent",
         arguments: Question.allCases)
     func silenceInRealTime(_ question: Question) async throws {
-        let configuration = RedisLocks.Configuration.patient.with { $0.connectTimeout = .seconds(3) }
+        let configuration = RedisLocks.Configuration.patient.withDefaultTimers.with { $0.connectTimeout = .seconds(3) }
         try await withNodes(.init(count: 1, isProxied: true), configuration: configuration) { quorum, locks in
             try quorum.servers[0].command("SET", "x", "another library", "PX", "600000")
             // Simulates a firewall that has forgotten the connection.
@@ -299,7 +300,7 @@ struct QuorumMessageTests {
     func poison(_ poison: Poison) async throws {
         try await RedisTestQuorum.with(.init(count: 2)) { quorum in
             let peer = try FakeLockNode { _, _ in .bytes(poison.reply) }
-            let configuration = RedisLocks.Configuration.patient.with { $0.restartGuard = .unsafeOff }
+            let configuration = RedisLocks.Configuration.withoutPause.closingSoon
             try await RedisLocks.with(.redlock([peer.url] + quorum.urls), configuration: configuration) { locks in
                 let lease = try await locks.acquire("x")
                 #expect(try quorum.holders(of: "x") == [0, 1])

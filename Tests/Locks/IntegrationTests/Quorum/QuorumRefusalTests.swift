@@ -55,15 +55,17 @@ struct QuorumRefusalTests {
 
     @Test("Row 32: nodes that are out of memory grant no new locks, but still renew and release held ones")
     func outOfMemory() async throws {
-        let configuration = RedisLocks.Configuration.renewing
-        try await withNodes(configuration: configuration) { quorum, locks in
-            let lease = try await locks.acquire("x")
-            for server in quorum.servers.prefix(2) { try server.command("CONFIG", "SET", "maxmemory", "100kb") }
-            let error = try await refusal(locks, "y")
-            #expect(error.code == .quorumUnreachable)
-            #expect(error.refusals.count == 2 && error.refusals.allSatisfy { $0.contains("OOM") })
-            #expect(await isRenewed(lease.events))
-            try await lease.release()
+        try await withNodes { quorum, locks in
+            // Only the holder has the short timeouts that a short ttl needs.
+            try await quorum.withReadyClient(.renewing) { holder in
+                let lease = try await holder.acquire("x")
+                for server in quorum.servers.prefix(2) { try server.command("CONFIG", "SET", "maxmemory", "100kb") }
+                let error = try await refusal(locks, "y")
+                #expect(error.code == .quorumUnreachable)
+                #expect(error.refusals.count == 2 && error.refusals.allSatisfy { $0.contains("OOM") })
+                #expect(await isRenewed(lease.events))
+                try await lease.release()
+            }
             try await quorum.waitUntilFree("x")
             try await quorum.waitUntilFree("y")
         }
@@ -130,14 +132,16 @@ struct QuorumRefusalTests {
     func loading() async throws {
         var server = RedisTestServer.Options()
         server.configuration = ["key-load-delay 0", "loading-process-events-interval-bytes 1024"]
-        let configuration = RedisLocks.Configuration.fourSecondsPerRequest.with { $0.restartGuard = .unsafeOff }
+        let configuration = RedisLocks.Configuration.tenSecondsPerRequest.with { $0.restartGuard = .unsafeOff }
         try await withNodes(.init(server: server), configuration: configuration) { quorum, locks in
+            // With these tokens, a slow node has no reason to ask for a second round.
+            try quorum.setTokens(of: "x", to: [1, 1, 1])
             for server in quorum.servers.prefix(2) {
-                for key in 0..<300 { try server.command("SETRANGE", "filler-\(key)", "2000", "x") }
+                for key in 0..<2_000 { try server.command("SETRANGE", "filler-\(key)", "2000", "x") }
                 try server.command("CONFIG", "SET", "rdbcompression", "no")
                 try server.command("SAVE")
                 let conf = try readText("\(server.folder)/redis.conf")
-                // Loading 300 keys at 40 ms each takes 12 s, and the attempt below must finish within that time.
+                // At 40 ms for each key, loading lasts until the test takes the delay back.
                 try writeText(
                     conf.replacing("key-load-delay 0", with: "key-load-delay 40000"), to: "\(server.folder)/redis.conf")
             }
@@ -151,6 +155,7 @@ struct QuorumRefusalTests {
             #expect(error.code == .quorumUnreachable)
             #expect([.won, .notNeeded].contains(error.outcomes[2]))
             #expect(error.description.contains("LOADING"), "\(error)")
+            for server in quorum.servers.prefix(2) { try server.command("CONFIG", "SET", "key-load-delay", "0") }
             try await locks.acquire("x", wait: .patient).release()
         }
     }

@@ -39,7 +39,8 @@ struct QuorumRestartTests {
 
     @Test("Row 19: without the restart guard, two clients hold the lock after three of five nodes restart empty")
     func plainRedlock() async throws {
-        let configuration = RedisLocks.Configuration.patient.with { $0.restartGuard = .unsafeOff }
+        // With this ttl, the first holder does not renew, and so does not notice its loss.
+        let configuration = RedisLocks.Configuration.withoutPause.lasting(.seconds(900))
         try await withNodes(.init(count: 5), configuration: configuration) { quorum, locks in
             let lease = try await locks.acquire("x")
             // Waits for all grants, because a lease that some nodes have not granted is renewed early, and would notice
@@ -77,6 +78,8 @@ struct QuorumRestartTests {
             let nodes = LockNodes.redlock(quorum.urls.map { LockNodes.Node($0, isDurable: true) })
             try await RedisLocks.with(nodes, configuration: .patient) { locks in
                 _ = try await locks.initializeNodes()
+                // A slow node would start its lanes from its clock, and so refuse the lease's token.
+                try quorum.setTokens(of: "x", to: [1, 1, 1])
                 let lease = try await locks.acquire("x")
                 try await locks.readAllAnswers()
                 let before = try quorum.servers.map { try $0.command("PEXPIRETIME", "x") }
@@ -131,9 +134,7 @@ struct QuorumRestartTests {
     func flushedInRealTime() async throws {
         let configuration = RedisLocks.Configuration.short(.seconds(4))
         try await withNodes(configuration: configuration) { quorum, locks in
-            try await quorum.withClient { patient in
-                // Loads the scripts.
-                try await patient.connect()
+            try await quorum.withReadyClient { patient in
                 for server in quorum.servers { try server.command("SCRIPT", "FLUSH") }
                 let lease = try await patient.acquire("x", wait: .once)
                 for server in quorum.servers { try server.command("SCRIPT", "FLUSH") }

@@ -7,11 +7,8 @@ struct QuorumStartTests {
     @Test("New servers do not vote until they are initialized, or their quarantine ends")
     func newServersInRealTime() async throws {
         try await withServers(3) { servers in
-            var configuration = RedisLocks.Configuration.patient
             // Long enough to tolerate a machine that stalls for a moment.
-            configuration.maximumTTL = .seconds(4)
-            configuration.ttl = .seconds(4)
-            configuration.nodeTimeout = .milliseconds(1_300)
+            let configuration = RedisLocks.Configuration.short(.seconds(4))
             try await RedisLocks.with(.redlock(servers.map(\.url)), configuration: configuration) { locks in
                 let error = await #expect(throws: LockError.self) { try await locks.acquire("job", wait: .upTo(.zero)) }
                 #expect(error?.code == .quorumUnreachable)

@@ -39,7 +39,8 @@ struct QuorumVoteTests {
         "Row 2: with a minority of the nodes dead, the lock is acquired, and its deadline counts from the start of the attempt",
         arguments: [[2], [1, 4]])
     func minorityDead(dead: [Int]) async throws {
-        try await withNodes(.init(count: dead.count * 2 + 1, isProxied: true)) { quorum, locks in
+        let nodes = RedisTestQuorum.Options(count: dead.count * 2 + 1, isProxied: true)
+        try await withNodes(nodes, configuration: .patient.closingSoon) { quorum, locks in
             try await quorum.kill(dead)
             // The lease renews early for a node that has missed the acquire, which would move its deadline.
             for proxy in quorum.proxies { proxy.set(.replies, .extend, .hold) }
@@ -87,7 +88,9 @@ struct QuorumVoteTests {
         "Row 3: with a majority dead, no lock is granted, the error names the dead nodes, and the live node's grant is released"
     )
     func majorityDead() async throws {
-        try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
+        try await withNodes(.init(isProxied: true), configuration: .tenSecondsPerRequest.closingSoon) { quorum, locks in
+            // With these tokens, a slow node has no reason to ask for a second round.
+            try quorum.setTokens(of: "x", to: [1, 1, 1])
             try await quorum.kill([0, 2])
             let error = try await refusal(locks)
             #expect(error.code == .quorumUnreachable)
@@ -199,14 +202,18 @@ struct QuorumVoteTests {
         "Row 40: if a second-round request is lost, the acquire fails, its grants are released, and tokens do not go back"
     )
     func lostSecondRequest() async throws {
-        try await withNodes(.init(isProxied: true), configuration: .fourSecondsPerRequest) { quorum, locks in
+        try await withNodes(.init(isProxied: true)) { quorum, locks in
             try quorum.setTokens(of: "x", to: [farAhead + 9, farAhead, farAhead])
-            try await quorum.kill([2])
-            // A request on the old connection would fail at once, and end the attempt before node 0 has answered.
-            try await quorum.proxies[2].wait(for: "no connection") { $0.openConnections == 0 }
+            quorum.proxies[2].set(.requests, .acquire, .hold)
             let first = try #require(quorum.proxies[1].seen.requests.last).number + 1
             quorum.proxies[1].set(.requests) { $0.script == .acquire && $0.number > first ? .cut : .pass }
-            let error = try await refusal(locks)
+            async let refused = refusal(locks)
+            // Node 2 fails only when the client has read the vote of node 0, because its failure ends the attempt.
+            try await quorum.proxies[0].waitForReplies(.acquire, count: 2)
+            try #require(try await locks.ping([0]))
+            try await quorum.proxies[2].waitForRequests(.acquire, count: 2)
+            quorum.proxies[2].cut()
+            let error = try await refused
             #expect(error.code == .quorumUnreachable)
             #expect(error.outcomes[0] == .won && error.silentCount == 2)
             for index in 0...1 {
@@ -215,6 +222,7 @@ struct QuorumVoteTests {
             quorum.proxies[1].heal()
             let lease = try await locks.acquire("x", wait: .patient)
             #expect(lease.fencingToken >= farAhead + 10)
+            quorum.proxies[2].heal()
             try await lease.release()
         }
     }

@@ -5,8 +5,6 @@ import RedisLocks
 struct ConsumerTerm: Sendable {
     private typealias Input = ConsumerStateMachine.Input
 
-    /// A store that is down must not delay the shutdown for long.
-    private static let lastSaveTimeout: Duration = .seconds(2)
     private static let cancellationTimeout: Duration = .seconds(2)
 
     let keeper: BookmarkKeeper
@@ -15,6 +13,8 @@ struct ConsumerTerm: Sendable {
     let handler: @Sendable (ReservationEvent) async throws -> Void
 
     private var clock: RuntimeClock { keeper.feed.clock }
+    /// A store that is down must not delay the shutdown for long.
+    private var lastSaveTimeout: Duration { keeper.feed.service.caller.configuration.fixedTimers.lastSaveTimeout }
     /// A process that was frozen sees its lease expire before its task is cancelled.
     private var leads: Bool { !ConsumerReporter.isStopping && lease.isValid }
 
@@ -120,7 +120,7 @@ struct ConsumerTerm: Sendable {
     /// Saves in a task of its own, because this one may be cancelled.
     private func saveAtEnd(_ bookmark: String, replacing candidates: [String]) async {
         let save: @Sendable () async -> Bool = {
-            await clock.withTimeout(Self.lastSaveTimeout) {
+            await clock.withTimeout(lastSaveTimeout) {
                 for previous in candidates
                 where (try? await keeper.save(position(at: bookmark), replacing: previous)) == true {
                     return true
@@ -130,7 +130,7 @@ struct ConsumerTerm: Sendable {
         }
         // A test may end without advancing its clock, so the limit holds in real time, too.
         let saving: Task<Bool, Never> = Task(executorPreference: clock.executor) {
-            await RuntimeClock.system.withTimeout(Self.lastSaveTimeout, save)
+            await RuntimeClock.system.withTimeout(lastSaveTimeout, save)
         }
         if await !saving.value { reporter.lastSaveFailed() }
     }

@@ -107,6 +107,7 @@ extension ReservationService {
         public var observer: (any ReservationObserver)?
         /// After how long a batch or a shared read stops holding up other calls. Only tests change it.
         package var stallTime: Duration = BatchTimes.stall
+        package var fixedTimers: ServiceTimers = ServiceTimers()
 
         /// Creates a configuration with the default settings.
         public init() {}

@@ -3,14 +3,11 @@ import Synchronization
 
 /// Enforces the time limit of one call, whatever its strategy and its store are waiting for.
 final class Deadline<Value: Sendable>: Sendable {
-    /// How long a call that was cancelled may take to learn whether it had an effect.
-    static var grace: Duration { .seconds(4) }
-
     private let isOver = Atomic(false)
     private let answer = Promise<Result<Value, ReservationError>>()
 
     static func run(
-        within limit: Duration, on timer: DeadlineTimer,
+        within limit: Duration, grace: Duration, on timer: DeadlineTimer,
         _ body: @escaping @Sendable () async throws(ReservationError) -> Value
     ) async throws(ReservationError) -> Value {
         // A cancelled caller runs the body itself, because a new task might start before the cancellation reaches it.

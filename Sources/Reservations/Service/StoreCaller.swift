@@ -48,7 +48,8 @@ final class StoreCaller: Sendable {
         let limit = configuration.timeout ?? wait.map { max($0, usual) + .seconds(10) }
         func run() async throws(ReservationError) -> Value {
             guard isLimited, let limit else { return try await body() }
-            return try await Deadline.run(within: limit, on: timer, body)
+            let grace: Duration = configuration.fixedTimers.deadlineGrace
+            return try await Deadline.run(within: limit, grace: grace, on: timer, body)
         }
         do throws(ReservationError) {
             return isTraced ? try await telemetry.trace(operation, by: strategy, run) : try await run()

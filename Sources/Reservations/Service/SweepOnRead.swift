@@ -30,7 +30,8 @@ final class SweepOnRead: Sendable {
     init(caller: StoreCaller) {
         self.caller = caller
         // After this time, a read goes on, and a later one releases the rest.
-        let patience: Duration = min(.seconds(2), (caller.configuration.timeout ?? .seconds(4)) / 2)
+        let longest: Duration = caller.configuration.fixedTimers.sweepTimeout
+        let patience: Duration = caller.configuration.timeout.map { min(longest, $0 / 2) } ?? longest
         batcher = Batcher(clock: caller.clock) { _ in
             BatchLimits(stallTime: patience)
         } work: { [schedule] _, members, _ in

@@ -106,7 +106,7 @@ struct QueueClient: Sendable {
             continuation.yield(found)
         }
         let alarm = Task {
-            try await Task.sleep(for: Self.withdrawalTimeout)
+            try await Task.sleep(for: caller.configuration.fixedTimers.withdrawalTimeout)
             continuation.finish()
         }
         let answer = await Task { await answers.first { _ in true } }.value
@@ -121,9 +121,6 @@ struct QueueClient: Sendable {
         guard case .decided(let outcome)? = request?.state, outcome.refusal == nil else { throw reason }
         return try await result(of: .decided(outcome), seats: ticket.seats).get()
     }
-
-    /// How long a cancelled caller waits for the outcome of its withdrawal.
-    private static let withdrawalTimeout: Duration = .seconds(2)
 
     private func leave(_ ticket: Ticket) async throws(ReservationError) -> Reservation? {
         try await withdraw(ticket.name) { () async throws(StoreError) in try await ticket.line.leave(ticket) }

@@ -53,9 +53,10 @@ struct ProcessTests {
                 for slot in 0..<4 {
                     group.addTask {
                         var all: [String] = []
+                        var dice = SeededGenerator(seed: TestSeed.value &+ UInt64(slot))
                         for round in 0..<4 {
                             let arguments = ["buy", harness.path, "\(slot)-\(round)", "\(items)"]
-                            all += try await Self.runAndKill(arguments, after: Int.random(in: 5...60))
+                            all += try await Self.runAndKill(arguments, after: Int.random(in: 5...60, using: &dice))
                         }
                         return all
                     }

@@ -26,7 +26,7 @@ struct ConformanceTests {
         "The PostgreSQL store's audit finds orders that were corrupted with SQL", .serialized,
         arguments: Forgery.allCases)
     func audit(forgery: Forgery) async throws {
-        try await withStore { store in
+        try await withPatientStore { store in
             try await forgery.expectFound(Rig(PostgreSQLHarness(postgres: store))) { _ in
                 for sql in forgery.statements { _ = try await store.client.query(sql) }
             }

@@ -16,7 +16,7 @@ struct LossTests {
 
     private func claim(_ lines: [Line], id: ReservationID = .make(), by holder: String = "ann") -> Claim {
         Claim(
-            id: id, holder: holder, cart: Cart(trusted: lines), ttl: .seconds(60), totalHold: .seconds(600),
+            id: id, holder: holder, cart: Cart(trusted: lines), ttl: .seconds(600), totalHold: .seconds(600),
             maximumLiveHolds: nil, request: nil)
     }
 
@@ -44,7 +44,7 @@ struct LossTests {
 
     @Test("Every rule refuses a claim for a bucket that does not exist, and creates nothing")
     func neverThere() async throws {
-        try await withStore { store in
+        try await withPatientStore { store in
             try await stock(store, Self.shirt, 5)
             for rule in Self.rules {
                 for lines in [[Line(Self.cap)], [Line(Self.shirt), Line(Self.cap)]] {
@@ -71,7 +71,7 @@ struct LossTests {
 
     @Test("Holds on a deleted bucket cannot be confirmed, and restocking it adds only the new units")
     func vanished() async throws {
-        try await withStore { store in
+        try await withPatientStore { store in
             try await stock(store, Self.cap, 5)
             let (held, overdue) = (try await hold(store, Self.cap), try await hold(store, Self.cap))
             try await PostgreSQLHarness(postgres: store).age(overdue.id, by: .seconds(700))
@@ -106,15 +106,16 @@ struct LossTests {
     @Test("If Redis loses its locks and tokens after a confirmation, the sale remains and nothing is oversold")
     func forgetfulRedis() async throws {
         try await RedisTestServer.with { redis in
-            try await withStore { store in
+            try await withPatientStore { store in
                 let locks = try RedisLocks(.node(redis.url), configuration: .withoutPause)
                 var configuration = ReservationService.Configuration()
                 var options = Strategy.LockOptions()
                 options.ttl = .seconds(60)
+                options.wait = .upTo(.seconds(60))
                 configuration.strategy = .locked(locks, options: options)
                 let service = try ReservationService(store: store, configuration: configuration)
                 try await stock(store, Self.shirt, 3)
-                let sale = try await service.reserve([Line(Self.shirt)], for: "ann", ttl: .seconds(60), key: "a")
+                let sale = try await service.reserve([Line(Self.shirt)], for: "ann", ttl: .seconds(600), key: "a")
                 _ = try await service.confirm(sale.id, for: "ann", key: "b")
                 let fence = try await store.states(of: [Self.shirt]).first?.fence ?? 0
                 #expect(fence > 0)
@@ -123,7 +124,7 @@ struct LossTests {
                     for buyer in 0..<8 {
                         group.addTask {
                             let hold = try? await service.reserve(
-                                [Line(Self.shirt)], for: "buyer \(buyer)", ttl: .seconds(60), key: "a")
+                                [Line(Self.shirt)], for: "buyer \(buyer)", ttl: .seconds(600), key: "a")
                             return hold != nil
                         }
                     }
@@ -154,7 +155,7 @@ struct LossTests {
     @Test("A confirmation survives when PostgreSQL is killed and restarted")
     func killed() async throws {
         try await PostgreSQLTestCluster.with { cluster in
-            try await withStore(url: cluster.url) { store in
+            try await withPatientStore(url: cluster.url) { store in
                 try await stock(store, Self.shirt, 1)
                 let sale = try await hold(store, Self.shirt)
                 guard case .done = try await resolve(store, .confirm, sale.id) else {
@@ -179,7 +180,7 @@ struct LossTests {
     func olderCopy() async throws {
         try await PostgreSQLTestCluster.with { cluster in
             let (data, copy) = ("\(cluster.folder)/data", "\(cluster.folder)/copy")
-            try await withStore(url: cluster.url) { store in
+            try await withPatientStore(url: cluster.url) { store in
                 try await stock(store, Self.shirt, 2)
                 let first = try await hold(store, Self.shirt)
                 try cluster.terminate()

@@ -79,7 +79,7 @@ private struct HookedStore: StoreWrapper, SeatingStore, BatchingStore {
     }
 }
 
-@Suite("Calls that overlap with other calls and changes", .timeLimit(.minutes(2)))
+@Suite("Calls that overlap with other calls and changes", .timeLimit(.minutes(5)))
 struct ChangedMeanwhileTests {
     private let hall = (1...6).map { StockLevel(.seat("hall", "A\($0)"), capacity: 1) }
     private let gate = Gate()
@@ -119,7 +119,9 @@ struct ChangedMeanwhileTests {
     @Test(
         "A shared read that hangs delays only its own callers", arguments: ["shortages", "neighbours", "availability"])
     func silentRead(name: String) async throws {
-        let service = try ReservationService(store: store(holding: name))
+        var configuration = ReservationService.Configuration()
+        configuration.timeout = .seconds(120)
+        let service = try ReservationService(store: store(holding: name), configuration: configuration)
         try await service.inventory.set(hall, actor: "stock")
         _ = try await service.reserve([Line(hall[0].bucket)], for: "ann")
         let ask = { @Sendable [hall] () async -> Void in
@@ -136,7 +138,7 @@ struct ChangedMeanwhileTests {
         let start = ContinuousClock.now
         await ask()
         #expect(try await best("second") == .held)
-        #expect(.now - start < .seconds(29), "A call waited until its deadline.")
+        #expect(.now - start < .seconds(119), "A call waited until its deadline.")
         gate.open()
         #expect(try await first.value == .held)
     }

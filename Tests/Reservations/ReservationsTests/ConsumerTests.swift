@@ -23,7 +23,8 @@ struct ConsumerTests {
 
         init(_ bed: LockTestBed) throws {
             self.bed = bed
-            service = try ReservationService(store: store, logger: Logger(label: "") { [log] _ in log })
+            service = try ReservationService(
+                store: store, configuration: .patient(), logger: Logger(label: "") { [log] _ in log })
         }
 
         var handled: [String] { holders.withLock { $0 } }

@@ -7,7 +7,7 @@ import ReservationsSupport
 import TestSupport
 import Testing
 
-@Suite("The deadline of a call", .timeLimit(.minutes(2)))
+@Suite("The deadline of a call", .timeLimit(.minutes(5)))
 struct DeadlineTests {
     private let shirt = Bucket.counted("shirt")
     private let store = InMemoryReservationStore()
@@ -16,6 +16,8 @@ struct DeadlineTests {
     {
         var configuration = ReservationService.Configuration()
         (configuration.strategy, configuration.timeout) = (strategy, .milliseconds(50))
+        // A stall after the deadline must not look like a store that ignores cancellation.
+        configuration.fixedTimers.deadlineGrace = .seconds(60)
         return try ReservationService(store: store, configuration: configuration)
     }
 
@@ -95,33 +97,43 @@ struct DeadlineTests {
 
     @Test("A call that times out after a lost response has an unknown outcome")
     func doubt() async throws {
-        try await store.stock(shirt, 1)
-        var faults = InMemoryReservationStore.Faults()
-        faults.before = { _ in
+        let code = try await refusalInVirtualTime {
             await Self.hang()
             return StoreError(.unavailable, "Injected.", effect: .unknown)
         }
-        store.set(faults)
-        let error = await #expect(throws: ReservationError.self) {
-            try await service(over: store).reserve([Line(shirt)], for: "ann")
-        }
-        #expect(error?.code == .outcomeUnknown)
+        #expect(code == .outcomeUnknown)
     }
 
     @Test("A call ends at its deadline even if the store ignores cancellation")
     func deaf() async throws {
         let gate = Gate()
-        defer { gate.open() }
-        var faults = InMemoryReservationStore.Faults()
-        faults.before = { _ in
+        let code = try await refusalInVirtualTime(opening: gate) {
             await gate.wait()
             return nil
         }
-        store.set(faults)
-        let error = await #expect(throws: ReservationError.self) {
-            try await service(over: store).reserve([Line(shirt)], for: "ann")
+        #expect(code == .outcomeUnknown)
+    }
+
+    /// Reserves on a store that runs `fault` before each call. In virtual time, the call is sure to reach the store
+    /// before its deadline.
+    private func refusalInVirtualTime(
+        opening gate: Gate? = nil, _ fault: @escaping @Sendable () async -> StoreError?
+    ) async throws -> ReservationError.Code? {
+        try await LockTestBed.with { [shirt] bed in
+            let store = InMemoryReservationStore(clockOf: bed.locks)
+            try await store.stock(shirt, 1)
+            var faults = InMemoryReservationStore.Faults()
+            faults.before = { _ in await fault() }
+            store.set(faults)
+            let service = try ReservationService(store: store)
+            let code = try await bed.advanceUntilDone {
+                try await refusalCode { try await service.reserve([Line(shirt)], for: "ann") }
+            }
+            // The abandoned call must end before the test bed does.
+            gate?.open()
+            await bed.settle()
+            return code
         }
-        #expect(error?.code == .outcomeUnknown)
     }
 
     @Test("A call that times out while its request stays in the line for another task has an unknown outcome")

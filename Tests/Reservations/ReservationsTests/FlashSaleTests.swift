@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("Many buyers of one item", .timeLimit(.minutes(2)))
+@Suite("Many buyers of one item", .timeLimit(.minutes(5)))
 struct FlashSaleTests {
     private let shirt = Bucket.counted("shirt")
 
@@ -33,8 +33,7 @@ struct FlashSaleTests {
     }
 
     private func service(_ store: Counting, _ strategy: Strategy) throws -> ReservationService {
-        var configuration = ReservationService.Configuration()
-        configuration.strategy = strategy
+        var configuration = ReservationService.Configuration.patient(strategy)
         configuration.stallTime = .seconds(200)
         return try ReservationService(store: store, configuration: configuration)
     }
@@ -99,7 +98,7 @@ struct FlashSaleTests {
         arguments: [30, 5_000])
     func alternatives(size: Int) async throws {
         let store = InMemoryReservationStore()
-        let service = try ReservationService(store: store)
+        let service = try ReservationService(store: store, configuration: .patient())
         let seats = (0..<size).map { Bucket.seat("hall", "\(10_000 + $0)") }
         let taken = [3, 15, 27]
         try await service.inventory.set(
@@ -156,7 +155,7 @@ struct FlashSaleTests {
             return nil
         }
         try await store.stockShirts(200)
-        let service = try ReservationService(store: store, configuration: .with(.optimistic(attempts: 1)))
+        let service = try ReservationService(store: store, configuration: .patient(.optimistic(attempts: 1)))
         let buyers = (1...200).map { number in Self.$buyer.withValue("\(number)") { buy(service, as: "\(number)") } }
         #expect(await answers(buyers) == ["held": 200])
         #expect(strangers.value == 0)

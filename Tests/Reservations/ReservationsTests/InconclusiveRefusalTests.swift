@@ -25,7 +25,7 @@ private struct OvertakenStore: StoreWrapper {
     }
 }
 
-@Suite("Refusals after a lost response", .timeLimit(.minutes(2)))
+@Suite("Refusals after a lost response", .timeLimit(.minutes(5)))
 struct InconclusiveRefusalTests {
     private static func perform(_ step: String, on id: ReservationID, by service: ReservationService) async throws {
         switch step {

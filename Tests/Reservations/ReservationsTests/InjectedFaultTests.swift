@@ -12,9 +12,7 @@ struct InjectedFaultTests {
     private func opened(
         _ store: InMemoryReservationStore, _ strategy: Strategy = .atomic
     ) async throws -> ReservationService {
-        var configuration = ReservationService.Configuration()
-        configuration.strategy = strategy
-        let service = try ReservationService(store: store, configuration: configuration)
+        let service = try ReservationService(store: store, configuration: .patient(strategy))
         try await service.restock(seat, by: 1, actor: "test", key: "opening")
         return service
     }

@@ -23,7 +23,7 @@ struct LockNameTests {
             var options = Strategy.LockOptions()
             options.whenUnavailable = policy
             let service = try ReservationService(
-                store: store, configuration: .with(.locked(bed.locks, options: options)))
+                store: store, configuration: .patient(.locked(bed.locks, options: options)))
             let error = await #expect(throws: ReservationError.self) {
                 try await service.reserve(buckets.map { Line($0) }, for: "ann")
             }
@@ -79,7 +79,7 @@ struct LockNameTests {
             for name in names {
                 _ = try await store.restock(StockChange(bucket: .counted(name), delta: 9, actor: "stock"))
             }
-            let service = try ReservationService(store: store, configuration: .with(.locked(bed.locks)))
+            let service = try ReservationService(store: store, configuration: .patient(.locked(bed.locks)))
             _ = try await service.reserve(names.map { Line(.counted($0)) }, for: "ann")
             #expect(held.withLock { $0 } == [true, true])
         }
@@ -110,7 +110,7 @@ struct LockNameTests {
     func otherNames(item: String) async throws {
         try await LockTestBed.with { bed in
             let store = try await stocked([.counted(item)])
-            let service = try ReservationService(store: store, configuration: .with(.locked(bed.locks)))
+            let service = try ReservationService(store: store, configuration: .patient(.locked(bed.locks)))
             #expect(try await service.reserve([Line(.counted(item))], for: "ann").state == .held)
         }
     }

@@ -181,7 +181,7 @@ struct LockedStrategyTests {
         try await LockTestBed.with { bed in
             let store = ScriptedStore { _, _, _ in nil }
             try await store.stockShirts()
-            bed.hold("rsv:shirt", for: .seconds(60))
+            bed.hold("rsv:shirt")
             var options = Strategy.LockOptions()
             options.wait = .upTo(.seconds(2))
             options.whenUnavailable = .fallback

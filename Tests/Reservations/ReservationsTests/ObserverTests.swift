@@ -65,10 +65,13 @@ struct ObserverTests {
         var configuration = RedisLocks.Configuration()
         configuration.holderName = "web-7"
         try await LockTestBed.with(configuration: configuration) { bed in
-            let store = InMemoryReservationStore()
+            // Both buyers give up within one interval of the warning, by the test bed's clock.
+            let store = InMemoryReservationStore(clockOf: bed.locks)
+            var options = Strategy.LockOptions()
+            options.wait = .upTo(.seconds(1))
             try await store.stockShirts()
             let handler = InMemoryLogHandler()
-            let service = try service(store, .locked(bed.locks), handler)
+            let service = try service(store, .locked(bed.locks, options: options), handler)
             let lease = try await bed.makeClient().acquire("rsv:shirt")
             for buyer in ["ann", "bob"] {
                 let code = try await bed.advanceUntilDone {

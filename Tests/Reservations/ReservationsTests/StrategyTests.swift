@@ -40,7 +40,7 @@ struct Claimant: Sendable {
     private let service: ReservationService
 
     init(_ strategy: Strategy, in store: any ReservationStore) throws {
-        var configuration = ReservationService.Configuration.with(strategy)
+        var configuration = ReservationService.Configuration.patient(strategy)
         configuration.observer = observer
         service = try ReservationService(store: store, configuration: configuration)
     }

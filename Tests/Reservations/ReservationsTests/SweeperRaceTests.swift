@@ -71,11 +71,13 @@ struct SweeperRaceTests {
         in store: (InMemoryReservationStore) -> any ReservationStore
     ) async throws -> Reservation {
         let time = Mutex(Date(timeIntervalSince1970: 1_800_000_000))
-        let service = try ReservationService(store: store(InMemoryReservationStore(now: { time.withLock { $0 } })))
+        let wrapped = store(InMemoryReservationStore(now: { time.withLock { $0 } }))
+        let service = try ReservationService(store: wrapped)
         try await service.restock(.seat("concert", "A1"), by: 1, actor: "box office")
         _ = try await service.reserve([Line(.seat("concert", "A1"))], for: "ann", ttl: .seconds(60))
         time.withLock { $0 += 61 }
-        return try await service.reserve([Line(.seat("concert", "A1"))], for: "ben")
+        // In real time, a stall between two looks would use up the time for retries.
+        return try await inVirtualTime(on: wrapped) { try await $0.reserve([Line(.seat("concert", "A1"))], for: "ben") }
     }
 
     @Test("A claim is not repeated for units of overdue holds that are too few for it")
@@ -111,15 +113,18 @@ struct SweeperRaceTests {
         let memory = InMemoryReservationStore(now: { time.withLock { $0 } })
         var configuration = ReservationService.Configuration()
         configuration.lateConfirmation = .rehold
-        let service = try ReservationService(
-            store: SweeperUnderWay(queueing: memory, looks: 2), configuration: configuration)
+        let store = SweeperUnderWay(queueing: memory, looks: 2)
+        let service = try ReservationService(store: store, configuration: configuration)
         try await service.restock(.counted("shirt"), by: 1, actor: "stock")
         let late = try await service.reserve([Line(.counted("shirt"))], for: "ann", ttl: .seconds(60))
         time.withLock { $0 += 61 }
         _ = try await memory.expire(nil, limit: 1)
         _ = try await service.reserve([Line(.counted("shirt"))], for: "ben", ttl: .seconds(60))
         time.withLock { $0 += 61 }
-        #expect(try await service.confirm(late.id, for: "ann").state == .confirmed)
+        let sale = try await inVirtualTime(on: store, configuration: configuration) {
+            try await $0.confirm(late.id, for: "ann")
+        }
+        #expect(sale.state == .confirmed)
     }
 
     @Test(
@@ -150,7 +155,9 @@ struct SweeperRaceTests {
             _ = try await service.reserve([Line(.counted("shirt"))], for: buyer, ttl: .seconds(60))
         }
         time.withLock { $0 += 61 }
-        try await withQueueRig(store: SweeperUnderWay(queueing: memory, looks: 2, untouched: 1)) { rig, _ in
+        let store = SweeperUnderWay(queueing: memory, looks: 2, untouched: 1)
+        let start = ContinuousClock.now
+        try await withQueueRig(store: store, now: { start }) { rig, _ in
             let both = try await rig.service.reserve([Line(.counted("shirt"), quantity: 2)], for: "ben")
             #expect(both.state == .held)
         }

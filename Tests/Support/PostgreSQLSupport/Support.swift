@@ -61,6 +61,14 @@ package func withStore(
     try result.get()
 }
 
+/// Like `withStore`, but no statement times out if the machine stalls. The store then settles too slowly for a service
+/// to wait out a broken connection.
+package func withPatientStore(url: String? = nil, _ body: (PostgreSQLReservationStore) async throws -> Void)
+    async throws
+{
+    try await withStore(url: url, { ($0.lockTimeout, $0.statementTimeout) = (.seconds(60), .seconds(90)) }, body)
+}
+
 /// Runs `body` with a shop whose locks do not time out, and with a second client for its database.
 package func withPatientShop(
     _ body: (ShopChecker, PostgreSQLReservationStore, Bystander) async throws -> Void
@@ -151,13 +159,13 @@ package enum TestedStrategy: String, CaseIterable, Sendable {
 
 /// Runs `body` with a rig that has its own store, and a lock client whose clock does not advance.
 package func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
-    try await withStore { store in
+    try await withPatientStore { store in
         let bed = try LockTestBed()
         let chosen: Strategy =
             switch strategy {
             case .atomic: .atomic
             case .optimistic: .optimistic()
-            case .pessimistic: .pessimistic()
+            case .pessimistic: .pessimistic(lockTimeout: .seconds(60))
             case .locked: .locked(bed.locks)
             }
         let rig = Rig(PostgreSQLHarness(postgres: store), strategy: chosen, locks: bed.locks) {

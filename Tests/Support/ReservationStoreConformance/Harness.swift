@@ -63,6 +63,21 @@ package struct ConformanceCheck: Sendable, CustomStringConvertible {
     }
 }
 
+extension ReservationService.Configuration {
+    /// No call, batch or sweep is cut short if the machine stalls for several seconds.
+    package static func patient(_ strategy: Strategy = .atomic) -> Self {
+        var configuration = Self()
+        configuration.strategy = strategy
+        configuration.timeout = .seconds(240)
+        configuration.stallTime = .seconds(60)
+        configuration.fixedTimers.deadlineGrace = .seconds(60)
+        configuration.fixedTimers.withdrawalTimeout = .seconds(60)
+        configuration.fixedTimers.sweepTimeout = .seconds(60)
+        configuration.fixedTimers.lastSaveTimeout = .seconds(60)
+        return configuration
+    }
+}
+
 /// A store, together with everything that a check needs in order to use it.
 package struct Rig: Sendable {
     package let harness: any StoreHarness
@@ -74,7 +89,7 @@ package struct Rig: Sendable {
     package var loseLease: (@Sendable (String) async throws -> Void)?
     /// How long a check waits for an expected event: long for stores that should pass, short for those that should
     /// fail.
-    package var patience: Duration = .seconds(60)
+    package var patience: Duration = .seconds(120)
     /// Selects the random history that ``StoreConformance/histories`` runs.
     package var seed: UInt64 = 1
 
@@ -95,12 +110,21 @@ package struct Rig: Sendable {
         over store: (any ReservationStore)? = nil, strategy: Strategy? = nil,
         _ change: (inout ReservationService.Configuration) -> Void = { _ in }
     ) throws -> ReservationService {
-        var configuration = ReservationService.Configuration()
-        configuration.strategy = strategy ?? self.strategy
+        var configuration = ReservationService.Configuration.patient(strategy ?? self.strategy)
+        // The guarantees must also hold for batches that stall.
+        configuration.stallTime = BatchTimes.stall
         configuration.limits.liveHoldsPerHolder = nil
         change(&configuration)
         return try ReservationService(store: store ?? self.store, configuration: configuration)
     }
+
+    /// Creates a service whose writes keep their locks, however long a check or the machine delays them.
+    func lockKeepingService(over store: any ReservationStore) throws -> ReservationService {
+        try service(over: store) { $0.stallTime = .seconds(60) }
+    }
+
+    /// Whether batches that began to take turns at `start` must still do so.
+    func takesTurns(since start: ContinuousClock.Instant) -> Bool { .now - start < BatchTimes.turnPeriod }
 
     @discardableResult
     func stock(_ bucket: Bucket, _ quantity: Int) async throws -> Bucket {

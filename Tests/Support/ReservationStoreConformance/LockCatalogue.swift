@@ -22,7 +22,7 @@ extension StoreConformance {
             for _ in 0..<2_000 where most.value < 2 { await Task.yield() }
         }
         probe.onClaimed = { _, _, _ in inside.add(-1) }
-        let service = try rig.service(over: probe)
+        let service = try rig.lockKeepingService(over: probe)
         _ = try await together(12) { index in
             try await expectHeld { () async throws(ReservationError) in
                 try await service.reserve([Line(shirt)], for: "buyer \(index)")
@@ -48,7 +48,7 @@ extension StoreConformance {
         var probe = ProbedStore(inner: rig.store)
         probe.onClaim = look
         probe.onClaimed = { claim, rule, _ in await look(claim, rule) }
-        let service = try rig.service(over: probe)
+        let service = try rig.lockKeepingService(over: probe)
         _ = try await expectHeld { () async throws(ReservationError) in
             try await service.reserve([Line(shirt)], for: "ann")
         }
@@ -88,7 +88,7 @@ extension StoreConformance {
         probe.onClaimed = { claim, _, outcome in
             if claim.holder == "paused", case .staleFence = outcome { refused.add() }
         }
-        let service = try rig.service(over: probe)
+        let service = try rig.lockKeepingService(over: probe)
         async let paused = outcome { () async throws(ReservationError) in
             try await service.reserve([Line(seat)], for: "paused")
         }
@@ -119,7 +119,7 @@ extension StoreConformance {
             arrived.open()
             await resume.wait()
         }
-        let service = try rig.service(over: probe)
+        let service = try rig.lockKeepingService(over: probe)
         let reserve = { (holder: String) in
             Task {
                 try await outcome { () async throws(ReservationError) in

@@ -28,12 +28,14 @@ package struct QueueRig: Sendable {
         configuration.partitions = 2
         configuration.maximumWaitingPerCaller = 1_000
         configuration.ownerTTL = .seconds(60)
+        // A stalled machine must make neither a buyer look absent, nor the line look too slow to admit more.
+        configuration.silence = .seconds(600)
+        configuration.maximumWait = .seconds(86_400)
         configure(&configuration)
         line = try WaitingLine(
             store: store, queue: queue, locks: locks, configuration: configuration,
             logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }), now: now)
-        var service = ReservationService.Configuration()
-        service.strategy = .queued(line)
+        var service = ReservationService.Configuration.patient(.queued(line))
         service.limits.liveHoldsPerHolder = nil
         self.service = try ReservationService(store: Unread(queueing: store), configuration: service)
     }

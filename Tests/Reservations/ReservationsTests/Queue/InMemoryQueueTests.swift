@@ -1,7 +1,7 @@
 import Reservations
 import Testing
 
-@Suite("The in-memory queue", .timeLimit(.minutes(2)))
+@Suite("The in-memory queue", .timeLimit(.minutes(5)))
 struct InMemoryQueueTests {
     @Test("A read ends even if its timer fires before it has begun to wait")
     func earlyTimer() async throws {

@@ -32,7 +32,8 @@ struct ManagedQueueServerTests {
         var options = RedisTestServer.Options()
         options.configuration = ["rename-command ROLE \"\"", "replicaof 127.0.0.1 1"]
         try await RedisTestServer.with(options) { server in
-            let queue = try RedisStreamQueue(server.url, configuration: .patient)
+            // The read waits for a master until its timeout, so the short default is enough.
+            let queue = try RedisStreamQueue(server.url)
             // Reading from a replica would wrongly report an empty queue.
             await #expect(throws: QueueError.self) {
                 try await queue.read(0, after: .start, limit: 1, wait: .milliseconds(10))

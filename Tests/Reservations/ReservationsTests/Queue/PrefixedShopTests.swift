@@ -13,9 +13,8 @@ struct PrefixedShopTests {
             var settings = RedisStreamQueue.Configuration.patient
             settings.keyPrefix = prefix
             let queue = try RedisStreamQueue(urls[0], configuration: settings)
-            var configuration = RedisLocks.Configuration()
+            var configuration = RedisLocks.Configuration.patient
             configuration.keyPrefix = prefix
-            configuration.connectTimeout = .seconds(20)
             configuration.failoverGuard = .unsafeOff
             try await RedisLocks.with(.node(urls[0]), configuration: configuration) { try await sell($0, queue) }
             await queue.close()
@@ -28,11 +27,13 @@ struct PrefixedShopTests {
         let store = InMemoryReservationStore()
         var settings = WaitingLine.Configuration()
         settings.partitions = 1
+        settings.ownerTTL = .seconds(60)
         let line = try WaitingLine(store: store, queue: queue, locks: locks, configuration: settings)
         var options = Strategy.LockOptions()
         options.ttl = .seconds(60)
         options.wait = .upTo(.seconds(60))
         var configuration = ReservationService.Configuration()
+        configuration.timeout = .seconds(240)
         // The lock of this item, rsv:q:0, must not be the key of the queue's stream.
         configuration.strategies = ["concert": .queued(line), "q:0": .locked(locks, options: options)]
         let service = try ReservationService(store: store, configuration: configuration)

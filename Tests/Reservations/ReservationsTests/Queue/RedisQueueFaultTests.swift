@@ -27,7 +27,8 @@ struct RedisQueueFaultTests {
         let handler = InMemoryLogHandler()
         try await RedisTestServer.with(Self.minimalUser) { server in
             let queue = try RedisStreamQueue(
-                server.url(user: "lines", password: "s3cret"), logger: Logger(label: "test") { _ in handler })
+                server.url(user: "lines", password: "s3cret"), configuration: .patient,
+                logger: Logger(label: "test") { _ in handler })
             let listeners = { (partition: Int) in
                 try server.command("PUBSUB", "NUMSUB", "{rsv:q:\(partition)}:served").contains("1")
             }
@@ -73,7 +74,8 @@ struct RedisQueueFaultTests {
         let handler = InMemoryLogHandler()
         try await RedisTestServer.with(options) { server in
             let queue = try RedisStreamQueue(
-                server.url(user: "worker", password: "s3cret"), logger: Logger(label: "test") { _ in handler })
+                server.url(user: "worker", password: "s3cret"), configuration: .patient,
+                logger: Logger(label: "test") { _ in handler })
             // Each stream ends on its own, even if it is requested again.
             for partition in [0, 1, 2, 0] { for await _ in await queue.announcements(of: partition) {} }
             await queue.close()

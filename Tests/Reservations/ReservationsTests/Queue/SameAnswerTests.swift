@@ -4,7 +4,7 @@ import ReservationsSupport
 import TestSupport
 import Testing
 
-@Suite("A waiting line gives the same answers as the other strategies", .timeLimit(.minutes(2)))
+@Suite("A waiting line gives the same answers as the other strategies", .timeLimit(.minutes(5)))
 struct SameAnswerTests {
     private let seats = (1...3).map { Bucket.seat("hall", "A\($0)") }
 

@@ -85,7 +85,7 @@ struct TicketBoardTests {
     func slowForAWhile() async throws {
         let gate = Gate()
         let store = ProbedQueueStore(InMemoryReservationStore(), closedBy: gate)
-        try await withQueueRig(store: store, { $0.partitions = 1 }) { rig, _ in
+        try await withQueueRig(store: store, { ($0.partitions, $0.maximumWait) = (1, .seconds(600)) }) { rig, _ in
             defer { gate.open() }
             try await rig.store.stock(.counted("shirt"), 99)
             for decided in 8..<29 {

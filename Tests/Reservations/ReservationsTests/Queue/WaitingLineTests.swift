@@ -175,7 +175,9 @@ struct WaitingLineTests {
     func repeated() async throws {
         let (memory, queue, gate) = (InMemoryReservationStore(), InMemoryReservationQueue(), Gate())
         try await memory.stock(.counted("shirt"), 1)
-        try await withQueueRig(store: ProbedQueueStore(memory, closedBy: gate), queue: queue) { rig, _ in
+        let store = ProbedQueueStore(memory, closedBy: gate)
+        // After a shorter grace, the owner might append the request before a stalled intake does.
+        try await withQueueRig(store: store, queue: queue, { $0.intakeGrace = .seconds(600) }) { rig, _ in
             defer { gate.open() }
             for _ in 0..<5 { _ = try await rig.submit("ann") }
             var entries = 0

@@ -158,3 +158,21 @@ struct SimulatedProcess {
         return hold == nil ? .max : Int((store.clock.now - start) / .milliseconds(1))
     }
 }
+
+/// Gives the services of a store another clock.
+private struct Reclocked: StoreWrapper, ClockedStore {
+    let inner: any ReservationStore
+    let clock: RuntimeClock
+}
+
+/// Makes a call to a new service on the store, whose retries and deadlines run in virtual time.
+func inVirtualTime<Value: Sendable>(
+    on store: any ReservationStore, configuration: ReservationService.Configuration = .init(),
+    _ call: @escaping @Sendable (ReservationService) async throws -> Value
+) async throws -> Value {
+    try await LockTestBed.with { bed in
+        let service = try ReservationService(
+            store: Reclocked(inner: store, clock: bed.locks.clock), configuration: configuration)
+        return try await bed.advanceUntilDone { try await call(service) }
+    }
+}

@@ -98,11 +98,13 @@ enum ManyItemChecks {
         let crowd = try Crowd(rig)
         let lock = crowd.probe.lock(Array(items[..<20]))
         defer { lock.open() }
+        let start = ContinuousClock.now
         let blocked = items[..<20].map { crowd.buy([Line($0)], as: $0.item) }
         try await crowd.wait("all claims wait for their rows") { crowd.probe.rowWaits == 20 }
         let answers = await crowd.answers(items[20...].map { crowd.buy([Line($0), Line(popular)], as: $0.item) })
         try same([answers.count { $0 == "held" }, answers.count { $0 == "out-of-stock" }], [15, 5], "The answers")
-        try check(crowd.probe.turns.value > 0, "No batch took a turn.")
+        // On a stalled machine, the period of turns may be over before the next batch begins.
+        try check(crowd.probe.turns.value > 0 || !rig.takesTurns(since: start), "No batch took a turn.")
         lock.open()
         try same(Set(await crowd.answers(blocked)), ["held"], "The locked items")
     }

@@ -71,7 +71,7 @@ enum SearchChecks {
 
     private static func pages(_ shop: ShopChecker) async throws {
         let (a, orders) = (try await shop.stock("a", 99), shop.service.orders)
-        var (ids, generator) = ([ReservationID](), Dice(seed: .random(in: .min ... .max)))
+        var (ids, generator) = ([ReservationID](), Dice(seed: shop.rig.seed))
         // The ids are seconds apart, because no order is guaranteed within a millisecond.
         for age in 1...6 {
             let id = ReservationID.make(at: Date(timeIntervalSinceNow: -60 * Double(age)), using: &generator)

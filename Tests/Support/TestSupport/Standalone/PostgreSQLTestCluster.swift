@@ -155,7 +155,7 @@ package final class PostgreSQLTestCluster: Sendable {
         guard supervisor.child != 0 else { return }
         try supervisor.signal(signal)
         try supervisor.signal("CONT")
-        guard try supervisor.waitForExit(within: .seconds(30)) != nil else {
+        guard try supervisor.waitForExit(within: .seconds(120)) != nil else {
             throw TestSupportError("The server ignores SIG\(signal).")
         }
     }
@@ -251,7 +251,7 @@ extension PostgreSQLTestCluster {
         let (program, arguments) = command("\(programs)/postgres", ["-D", "\(supervisor.folder)/data"], user)
         // On macOS, the server does not start unless the environment names a valid locale.
         try supervisor.start("env", ["LC_ALL=C", program] + arguments)
-        let deadline = ContinuousClock.now + .seconds(60)
+        let deadline = ContinuousClock.now + .seconds(120)
         while ContinuousClock.now < deadline {
             // Returns at once if the process exits. Otherwise the timeout is the polling interval.
             let status = try supervisor.waitForExit(within: .milliseconds(5))

@@ -131,7 +131,7 @@ let package = Package(
             name: "TestSupport", dependencies: ["Reactor", "Hiredis"], path: "Tests/Support/TestSupport",
             exclude: ["Standalone/ClockShim"]),
         .target(
-            name: "SuiteSupport", dependencies: ["RedisLocks"], path: "Tests/Support/SuiteSupport",
+            name: "SuiteSupport", dependencies: ["RedisLocks", "RedisLocksTesting"], path: "Tests/Support/SuiteSupport",
             swiftSettings: [.define("ROOT_PACKAGE")]),
         .target(name: "HistoryChecking", dependencies: ["RedisLocks"], path: "Tests/Support/HistoryChecking"),
         .target(
@@ -244,7 +244,7 @@ let tools: [Target] = [
     .executableTarget(
         name: "lock-worker",
         dependencies: [
-            "Hiredis", "HistoryChecking", "RedisLocks", "TestSupport",
+            "Hiredis", "HistoryChecking", "RedisLocks", "RedisLocksTesting", "TestSupport",
             .product(name: "Metrics", package: "swift-metrics"),
         ],
         path: "Tests/Tools/LockWorker"),

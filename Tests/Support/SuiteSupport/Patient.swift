@@ -1,6 +1,11 @@
 import RedisLocks
 import Testing
 
+// Examples links to this file, and cannot see the library's fixed timers.
+#if ROOT_PACKAGE
+    import RedisLocksTesting
+#endif
+
 /// Keeps short timeouts out of the tests that run alongside builds and load tests.
 package enum RealTime {
     /// A shorter lease may be lost if the machine stalls for a few seconds.
@@ -17,26 +22,6 @@ package enum RealTime {
         if ttl < shortestPatientTTL { expectMarked() }
     }
 }
-
-// The other packages link to this file, and cannot see the library's fixed timers.
-#if ROOT_PACKAGE
-    extension FixedTimers {
-        /// A test that waits for a periodic check sets that check's interval itself.
-        package static var patient: FixedTimers {
-            var timers = FixedTimers()
-            timers.stallBound = .seconds(12)
-            timers.longestReplicaWait = .seconds(15)
-            timers.replicaWaitMargin = .seconds(15)
-            timers.replicaCheckInterval = .seconds(3_600)
-            timers.replicaCheckIntervalWithoutReplicas = .seconds(3_600)
-            timers.roleCheckInterval = .seconds(3_600)
-            timers.checkTimeout = .seconds(15)
-            timers.notificationTimeout = .seconds(15)
-            timers.closingTimeout = .seconds(15)
-            return timers
-        }
-    }
-#endif
 
 extension RedisLocks.Configuration {
     /// The default of all fixtures. A machine that stalls for several seconds causes no timeout, and the client sends no
@@ -57,7 +42,7 @@ extension RedisLocks.Configuration {
 
     /// For tests that wait for a renewal, or for a request to time out.
     package static var renewing: RedisLocks.Configuration {
-        patient.with { $0.ttl = RealTime.shortestPatientTTL }.timingOut(after: .seconds(4))
+        patient.with { $0.ttl = RealTime.shortestPatientTTL }.timingOut(after: .milliseconds(4_500))
     }
 
     /// Sets the node timeout. As by default, a connection is replaced when a request on it times out.

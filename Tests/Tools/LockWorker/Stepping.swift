@@ -1,5 +1,6 @@
 import HistoryChecking
 import RedisLocks
+import RedisLocksTesting
 import TestSupport
 
 /// Performs the given steps in order, and reports the result of each. The steps are `acquire`, `acquire:MODE`, `claim`,
@@ -24,12 +25,7 @@ struct Stepping {
         var configuration = client.configuration
         guard configuration.ttl >= .seconds(15) else { return configuration }
         configuration.connectTimeout = .seconds(20)
-        configuration.fixedTimers.stallBound = .seconds(15)
-        configuration.fixedTimers.replicaCheckInterval = .seconds(3_600)
-        configuration.fixedTimers.replicaCheckIntervalWithoutReplicas = .seconds(3_600)
-        configuration.fixedTimers.roleCheckInterval = .seconds(3_600)
-        configuration.fixedTimers.notificationTimeout = .seconds(15)
-        configuration.fixedTimers.closingTimeout = .seconds(15)
+        configuration.fixedTimers = .patient
         return configuration
     }
 

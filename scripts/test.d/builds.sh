@@ -29,12 +29,14 @@ build_examples_unit() {
 }
 
 build_libraries() { build "${debug_root[@]}"; }
-build_root() { REDIS_LOCKS_TESTS=all build "${debug_root[@]}" --build-tests; }
+build_root() { await_use root_first_tier && REDIS_LOCKS_TESTS=all build "${debug_root[@]}" --build-tests; }
+build_examples() { await_use examples_first_tier && REDIS_LOCKS_TESTS=all build "${debug_examples[@]}" --build-tests; }
 build_benchmarks() { build "${debug_benchmarks[@]}" --build-tests; }
 
-# This compiles the library again, with the trait TLS, so that both variants are tested. SwiftPM can build two packages as one
-# only with --multiroot-data-file, which it calls unsupported. A merged manifest could not reuse the build of scripts/demo.
-build_examples() { REDIS_LOCKS_TESTS=all build "${debug_examples[@]}" --build-tests; }
+# await_use BUILD: waits until the phase that needs this build has ended, because the next build replaces its programs.
+await_use() {
+    while [[ "$builds " == *" $1 "* && ! -e $logs/$1.used ]]; do sleep 0.2; done
+}
 
 # An incremental build compiles file by file, and can warn where a build of whole modules does not.
 build_bare_root() { build --scratch-path .build && REDIS_LOCKS_TESTS=all build --scratch-path .build --build-tests; }
@@ -95,25 +97,27 @@ repeat_warnings() {
     done < <(find "$1" -name '*.dia' -exec grep -laF "$ROOT/" {} +)
 }
 
-# run_stage FUNCTION: runs the phases that the function lists. Their builds run ahead of them, in the order in which they are
-# needed. A stage begins when the one before has ended, because it may replace that stage's programs.
-run_stage() {
+# run_phases FUNCTION: runs the phases that the function lists. Their builds run ahead of them, in the order in which they are
+# needed.
+run_phases() {
     builds=''
     has_phases=0
-    each_phase "$1" plan_build :
-    each_phase "$1" : plan_build
+    each_phase "$1" plan_build : :
+    each_phase "$1" : plan_build plan_build
     [[ $has_phases -eq 1 || -z $parts ]] || refuse "The parts that you have named test none of these areas:$areas."
     start_builds
-    each_phase "$1" run_phase :
+    each_phase "$1" run_phase : :
     await_all_builds
-    each_phase "$1" : run_phase
+    each_phase "$1" : run_phase overlap_phase
+    finish_phases
 }
 
-# each_phase FUNCTION COMMAND COMMAND: calls the first command with each of the function's phases that may run beside a build,
-# and the second with each phase that depends on real time.
+# each_phase FUNCTION COMMAND COMMAND COMMAND: calls the first command with each of the function's phases that may run beside a
+# build, and the second with each phase that depends on real time. The third is for phases that a build would disturb, but
+# that mostly wait, so that two can run at once.
 each_phase() {
     # shellcheck disable=SC2034 # for the function
-    local phase=$2 timed_phase=$3
+    local phase=$2 timed_phase=$3 waiting_phase=$4
     "$1"
 }
 

@@ -6,15 +6,18 @@ logs=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-test.XXXXXX")
 servers=$(mktemp -d "${TMPDIR:-/tmp}/redis-locks-servers.XXXXXX")
 chmod 755 "$servers"
 memory=
-job=
+# The process ids of the phases that are running, each after a space. The arrays have those ids as their indices.
+running=''
+phase_names=()
+phase_logs=()
 builder=
 passed=0
 failed=0
 failed_phases=''
 
 stop() {
-    [[ -z $job ]] || end_group "$job"
-    [[ -z $builder ]] || end_group "$builder"
+    local job
+    for job in $running $builder; do end_group "$job"; done
     rm -rf "$logs" "$servers" ${memory:+"$memory"}
 }
 trap 'uninterrupted stop' EXIT
@@ -87,30 +90,68 @@ warnings_in() {
     awk '/:[0-9]+:[0-9]+: warning: / && !/\.build[^\/]*\/checkouts\//' "$1"
 }
 
-# run_phase AREAS BUILD NAME COMMAND...: a command that fails without a failed test counts as one failure. One that
-# succeeds without tests counts as one success. Status 77 means that the command cannot run in this copy of the project,
-# and counts as neither.
-# The command runs where `set -e` has no effect: each of its steps must check the one before.
+# run_phase AREAS BUILD NAME COMMAND...: runs a phase while no other one runs.
 run_phase() {
     is_chosen "$1" || return 0
-    local build=$2 name=$3 log=$logs/log start=$SECONDS waited status=0 good bad
-    shift 3
-    printf '== %s\n' "$name"
-    await_build "$build" >"$log" || status=$?
+    finish_phases
+    printf '== %s\n' "$3"
+    start_phase "${@:2}"
+    finish_phase "${running# }"
+    touch "$logs/$2.used"
+}
+
+# overlap_phase AREAS BUILD NAME COMMAND...: starts a phase as soon as at most one other is running.
+overlap_phase() {
+    is_chosen "$1" || return 0
+    local job
+    while [[ $running == ' '*' '* ]]; do
+        for job in $running; do kill -0 "$job" 2>/dev/null || finish_overlapped_phase "$job"; done
+        sleep 0.1
+    done
+    start_phase "${@:2}"
+}
+
+finish_phases() {
+    local job
+    for job in $running; do finish_overlapped_phase "$job"; done
+}
+
+finish_overlapped_phase() {
+    printf '== %s\n' "${phase_names[$1]}"
+    finish_phase "$1"
+}
+
+# start_phase BUILD NAME COMMAND...: the command runs where `set -e` has no effect, so each of its steps must check the one
+# before.
+start_phase() {
+    local log start=$SECONDS waited status=0
+    log=$(mktemp "$logs/phase.XXXXXX")
+    await_build "$1" >"$log" || status=$?
     waited=$((SECONDS - start))
-    if [[ $status -eq 0 ]]; then
-        # Use a separate process group, so that no process survives a Ctrl-C or a hang.
-        set -m
-        (
-            set +e
-            "$@"
-        ) >"$log" 2>&1 </dev/null &
-        job=$!
-        set +m
-        wait "$job" || status=$?
-        end_group "$job"
-        job=
-    fi
+    # Use a separate process group, so that no process survives a Ctrl-C or a hang.
+    set -m
+    (
+        set +e
+        [[ $status -ne 0 ]] || ("${@:3}") || status=$?
+        echo $((SECONDS - start)) "$waited" >"$log.times"
+        exit "$status"
+    ) >>"$log" 2>&1 </dev/null &
+    set +m
+    running+=" $!"
+    phase_names[$!]=$2
+    phase_logs[$!]=$log
+}
+
+# finish_phase JOB: waits for a phase, and counts its results. A command that fails without a failed test counts as one
+# failure. One that succeeds without tests counts as one success. Status 77 means that the command cannot run in this copy
+# of the project, and counts as neither.
+finish_phase() {
+    local name=${phase_names[$1]} log=${phase_logs[$1]} job others='' status=0 good bad seconds=0 waited=0
+    wait "$1" || status=$?
+    end_group "$1"
+    for job in $running; do [[ $job == "$1" ]] || others+=" $job"; done
+    running=$others
+    [[ ! -e $log.times ]] || read -r seconds waited <"$log.times"
     if [[ $status -eq 77 ]]; then
         printf '   %s\n' "$(tail -n 1 "$log")"
         return
@@ -132,8 +173,8 @@ run_phase() {
     fi
     passed=$((passed + good))
     failed=$((failed + bad))
-    printf '   %s passed, %s failed, %s s (%s s waiting for the build)\n' "$good" "$bad" $((SECONDS - start)) "$waited"
-    printf '%6s s  %s\n' $((SECONDS - start - waited)) "$name" >>"$logs/phase-times"
+    printf '   %s passed, %s failed, %s s (%s s waiting for the build)\n' "$good" "$bad" "$seconds" "$waited"
+    printf '%6s s  %s\n' $((seconds - waited)) "$name" >>"$logs/phase-times"
 }
 
 summarize() {

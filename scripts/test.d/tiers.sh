@@ -21,6 +21,19 @@ alert_drills='^AlertTests\.'
 # shellcheck disable=SC2034 # for check_tiers
 only_in_full="$pooler|$rolling_restarts|$broken_stores|$all_zones|$alert_drills"
 
+chosen_phases() {
+    local part
+    if ((tier == UNIT)); then
+        unit_phases
+    elif [[ -z $parts ]]; then
+        first_phases
+        if ((tier >= CI)); then ci_phases; fi
+    fi
+    for part in $all_parts; do
+        if has_part "$part"; then "part_${part//-/_}"; fi
+    done
+}
+
 unit_phases() {
     $phase locks root_unit 'locks without servers' patient_tests . --filter "$locks_tests"
     # Skip the tests of waiting lines, which take their locks on a real server.
@@ -53,41 +66,27 @@ docs_phases() {
     $phase docs "$1" documentation limited 600 scripts/check-docs
 }
 
-# The phases that --ci and --full add to the first tier.
-later_phases() {
-    local part
-    if [[ -n $stall ]]; then
-        longer_suite_phases
-        return
+ci_phases() {
+    local script skipped="$first_tier_tests|$torture|$pooler|$all_zones|$alert_drills"
+    if [[ -z $stall ]]; then
+        $phase all - scripts/check scripts/check
+        $phase all - scripts/lint scripts/lint
+        for script in scripts/tests/*.sh; do $phase cli - "$script" limited 600 "$script"; done
     fi
-    [[ -n $parts ]] || ci_phases
-    for part in $all_parts; do
-        if has_part "$part"; then "part_${part//-/_}"; fi
-    done
-}
-
-longer_suite_phases() {
-    local skipped="$first_tier_tests|$torture|$pooler|$all_zones|$alert_drills"
     $phase locks,reservations root "the library's other tests" patient_tests . --filter "$library_tests" --skip "$skipped"
     $phase cli,service examples "the programs' other tests" patient_tests Examples --filter "$examples_tests" --skip "$skipped"
-}
-
-ci_phases() {
-    local script
-    $phase all - scripts/check scripts/check
-    $phase all - scripts/lint scripts/lint
-    for script in scripts/tests/*.sh; do $phase cli - "$script" limited 600 "$script"; done
-    longer_suite_phases
+    [[ -z $stall ]] || return 0
     [[ -n $areas ]] || docs_phases root
     $phase locks,reservations thread_sanitizer 'thread sanitizer' thread_sanitizer_on_first_tier
-    $phase reservations fleet 'a shop beside the latest release' limited 600 Tests/Compatibility/mixed-fleet --shop
     $timed_phase locks,reservations root 'the library in real time' real_time_tests . "$library_tests"
     $timed_phase cli,service examples 'the programs in real time' real_time_tests Examples "$examples_tests"
-    $timed_phase locks fleet 'locks beside the latest release' limited 1200 Tests/Compatibility/mixed-fleet
-    $timed_phase locks root 'torture of locks' run_tests . --filter "^IntegrationTests\..*$torture"
-    $timed_phase reservations root 'torture of reservations' run_tests . --filter "^$torture" --skip "$broken_stores"
-    $timed_phase service examples chaos debug Examples scripts/chaos-service --seconds 10 --buyers 10
-    $timed_phase service examples 'scripts/demo' limited 600 scripts/demo --once
+    # The longest comes first, so that the others run beside it.
+    $waiting_phase reservations root 'torture of reservations' run_tests . --filter "^$torture" --skip "$broken_stores"
+    $waiting_phase locks fleet 'locks beside the latest release' debug . Tests/Compatibility/mixed-fleet
+    $waiting_phase locks root 'torture of locks' run_tests . --filter "^IntegrationTests\..*$torture"
+    $waiting_phase service examples chaos debug Examples scripts/chaos-service --seconds 10 --buyers 10
+    $waiting_phase reservations fleet 'a shop beside the latest release' debug . Tests/Compatibility/mixed-fleet --shop
+    $waiting_phase service examples 'scripts/demo' limited 600 scripts/demo --once
     # With all areas, this also finds a target that belongs to none.
     $timed_phase locks,reservations root "the library's tests are all in a tier" check_tiers . "${areas:+$library_tests}"
     $timed_phase cli,service examples "the programs' tests are all in a tier" check_tiers Examples "${areas:+$examples_tests}"

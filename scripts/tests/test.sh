@@ -81,15 +81,20 @@ check 'tests get a closed port instead of the server that the environment names'
 check 'the time of a build is printed' said ' s  build examples'
 check 'the time of a phase is printed' said ' s  the programs'
 first_builds=$(grep '^swift build' "$work/calls")
-# Builds run beside the tests, so the order of the calls varies.
-test_calls() { grep -E '^(swift|PackageTests)' "$work/calls" | sed 's/ --xunit-output .*//'; }
-first_tier=$(test_calls | sort)
+# Builds run beside the tests, so only the order within each kind is fixed.
+first_calls() {
+    grep -m 2 '^swift' "$work/calls"
+    grep -m 2 '^[a-z-]*PackageTests' "$work/calls" | sed 's/ --xunit-output .*//'
+}
+first_tier=$(first_calls)
 check 'the first tier compiles whole modules' test "$(grep -c whole-module <<<"$first_builds")" -eq 2
 
 : >"$work/calls"
 check '.ci/run succeeds' env "PATH=$work/bin:$PATH" "$work/.ci/run" >"$work/out"
 check '.ci/run begins with exactly the builds and tests of the first tier' \
-    test "$(test_calls | awk 'NR <= 4' | sort)" = "$first_tier"
+    test "$(first_calls)" = "$first_tier"
+check 'a later build replaces no program that the first tier still needs' \
+    awk '/^[a-z-]*PackageTests/ { ran++ } /--build-tests only all/ && ++built > ran { exit 1 }' "$work/calls"
 check '.ci/run does not repeat the tests of the first tier' called '--skip ^(ATests|CTests|RedislockCoreTests)\.|Torture'
 call=$(grep Examples <<<"$first_builds")
 call=${call#swift build }
@@ -168,6 +173,8 @@ CALL=ATests SAYS=$'◇ Test case passing 1 argument x → "a\nnoise" to one star
 check 'the summary repeats a recorded issue' said 'the library: ✘ Test one recorded an issue: why'
 check 'the details of a recorded issue are shown' said detail
 check 'the log of a failed phase omits the arguments of started test cases' test "$(grep -c noise "$work/out")" -eq 0
+CALL=chaos-service SAYS='oversold' ENDS=1 check 'a failure of one of two phases that overlap fails the run' answers 1 service --ci
+check 'the summary names only the overlapped phase that has failed' grep -qx 'Failed: chaos' "$work/out"
 CALL=sanitize=thread\ --skip SAYS='SUMMARY: ThreadSanitizer: data race' ENDS=66 check 'a data race fails the run' answers 1 locks --ci
 check 'the summary repeats a data race' said 'thread sanitizer: SUMMARY: ThreadSanitizer: data race'
 CALL="build --scratch-path $(cd "$work" && pwd -P)/.build-debug " SAYS='a.swift:1:1: error: wrong' ENDS=1 \

@@ -8,37 +8,41 @@ struct MixedFleet {
     let kind: FleetServers.Kind
     let workload: FleetWorkload
 
+    /// How many combinations run at once. They mostly wait for quarantines and pauses.
+    private static let width = 4
+
     /// Runs every combination, and returns whether all passed.
     static func run(_ arguments: Arguments) async throws -> Bool {
         let fleets = all(released: try arguments.string("released"))
-        // These mostly wait for quarantines and pauses, so they run concurrently with the others.
-        async let prefixed = failures(of: fleets.filter { $0.workload == .prefixed })
-        let failed = await failures(of: fleets.filter { $0.workload != .prefixed }) + prefixed
+        let failed = await withTaskGroup(of: Bool.self) { group in
+            var verdicts: [Bool] = []
+            for (index, fleet) in fleets.enumerated() {
+                if index >= width, let verdict = await group.next() { verdicts.append(verdict) }
+                group.addTask { await fleet.passes() }
+            }
+            for await verdict in group { verdicts.append(verdict) }
+            return verdicts.count { !$0 }
+        }
         print("\(fleets.count - failed) passed, \(failed) failed")
         return failed == 0
     }
 
-    private static func failures(of fleets: [MixedFleet]) async -> Int {
-        var failed = 0
-        for fleet in fleets {
-            let problems = await fleet.problems()
-            let verdict = problems.isEmpty ? "ok" : (["FAILED"] + problems.prefix(5)).joined(separator: "\n  ")
-            print("\(fleet.kind), \(fleet.workload.rawValue): \(verdict)")
-            if !problems.isEmpty { failed += 1 }
-        }
-        return failed
+    private func passes() async -> Bool {
+        let problems = await problems()
+        let verdict = problems.isEmpty ? "ok" : (["FAILED"] + problems.prefix(5)).joined(separator: "\n  ")
+        print("\(kind), \(workload.rawValue): \(verdict)")
+        return problems.isEmpty
     }
 
     private static func all(released: String) -> [MixedFleet] {
-        var plans: [(FleetServers.Kind, [FleetWorkload])] = []
+        // The slowest come first, so that none runs alone at the end.
+        var plans: [(FleetServers.Kind, [FleetWorkload])] = [(.failover, [.prefixed, .batches, .shared])]
+        plans += [1, 3].map { (.nodes($0, isGuarded: true), [.prefixed]) }
         for count in [1, 3] {
-            let workloads = FleetWorkload.allCases.filter { $0 != .prefixed }
-            plans.append((.nodes(count, isGuarded: false), workloads))
             // Skip the queued modes here. They use the plain lock's restart guard, and its quarantines are slow.
             plans.append((.nodes(count, isGuarded: true), [.oneName, .handOff, .sets]))
         }
-        plans.append((.failover, [.batches, .shared, .prefixed]))
-        plans += [1, 3].map { (.nodes($0, isGuarded: true), [.prefixed]) }
+        plans += [1, 3].map { (.nodes($0, isGuarded: false), FleetWorkload.allCases.filter { $0 != .prefixed }) }
         plans += [true, false].map { (.newTerm(isRecordedByRelease: $0), [.oneName]) }
         return plans.flatMap { kind, workloads in
             workloads.map { MixedFleet(released: released, kind: kind, workload: $0) }

@@ -102,22 +102,23 @@ let package = Package(
             ],
             path: "Starter/Sources/Starter"
         ),
-        // The root package's fixtures are not products, so these folders are symbolic links to them.
-        .target(name: "TestSupport", path: "Tests/TestSupport", exclude: ["ClockShim"]),
+        // The root package's fixtures are not products, so these folders are symbolic links to them. The modules have other
+        // names here, because the scripts build both packages in one folder.
+        .target(name: "LinkedTestSupport", path: "Tests/TestSupport", exclude: ["ClockShim"]),
         .target(
-            name: "SuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
+            name: "LinkedSuiteSupport", dependencies: [.product(name: "RedisLocks", package: "swift-redis-locks")],
             path: "Tests/SuiteSupport"),
-        .target(name: "CTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
+        .target(name: "CLinkedTestDefaults", path: "Tests/CTestDefaults", publicHeadersPath: "."),
     ],
     swiftLanguageModes: [.v6]
 )
 
 #if compiler(<6.3)
-    package.targets.first { $0.name == "CTestDefaults" }?.cSettings = [.define("SERIAL_TESTS")]
+    package.targets.first { $0.name == "CLinkedTestDefaults" }?.cSettings = [.define("SERIAL_TESTS")]
 #endif
 
 let programSupport: [Target.Dependency] = [
-    "RedislockKit", "SuiteSupport", "TestSupport",
+    "RedislockKit", "LinkedSuiteSupport", "LinkedTestSupport",
     .product(name: "RedisLocks", package: "swift-redis-locks"),
     .product(name: "Subprocess", package: "swift-subprocess"),
     .product(name: "SystemPackage", package: "swift-system", condition: .when(platforms: [.linux])),
@@ -140,8 +141,9 @@ package.targets += [
     .target(name: "ServiceSupport", dependencies: serviceSupport, path: "Tests/ServiceSupport"),
 ]
 
-let redislockTests: [Target.Dependency] = programSupport + ["CTestDefaults", "RedislockSupport", "redislock"]
-let serviceTests: [Target.Dependency] = serviceSupport + ["CTestDefaults", "ServiceSupport", "reservation-service"]
+let redislockTests: [Target.Dependency] = programSupport + ["CLinkedTestDefaults", "RedislockSupport", "redislock"]
+let serviceTests: [Target.Dependency] =
+    serviceSupport + ["CLinkedTestDefaults", "ServiceSupport", "reservation-service"]
 
 /// The tests that `swift test` and `scripts/test` run.
 let firstTier: [Target] = [
@@ -173,7 +175,7 @@ let tools: [Target] = [
         dependencies: [
             "RedislockKit",
             "ReservationServiceKit",
-            "TestSupport",
+            "LinkedTestSupport",
             .product(name: "ArgumentParser", package: "swift-argument-parser"),
             .product(name: "RedisLocks", package: "swift-redis-locks"),
             .product(name: "Reservations", package: "swift-redis-locks"),
@@ -191,6 +193,16 @@ if selection.isEmpty {
     package.targets += tools
     package.targets += (firstTier + longerSuites).filter { selection.contains("all") || selection.contains($0.name) }
 }
+// The sources import those modules by their usual names, because the root package compiles some of the same files.
+let aliases: [String] = ["TestSupport", "SuiteSupport"].flatMap { ["-module-alias", "\($0)=Linked\($0)"] }
+for target in package.targets where target.dependencies.contains(where: isLinkedTestSupport) {
+    target.swiftSettings = [.unsafeFlags(aliases)]
+}
+
+func isLinkedTestSupport(_ dependency: Target.Dependency) -> Bool {
+    if case .byNameItem("LinkedTestSupport", _) = dependency { true } else { false }
+}
+
 for name in selection where name != "all" && !package.targets.contains(where: { $0.name == name }) {
     fatalError("REDIS_LOCKS_TESTS names '\(name)', which is no target of this package.")
 }

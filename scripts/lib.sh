@@ -20,25 +20,32 @@ unset REDIS_LOCKS_TESTS
 build_system=(--build-system native)
 
 # Compiling each module as a whole, with line tables only, saves a third to a half of a first build, but it is not incremental.
-# With threads, the compiler writes one object per file, as SwiftPM expects.
+# With threads, the compiler writes one object per file, as SwiftPM expects. SwiftPM needs an index, but only of the tests.
 whole_modules=(
     -Xswiftc -whole-module-optimization -Xswiftc -disable-batch-mode -Xswiftc -no-emit-module-separately-wmo
-    -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -gline-tables-only
+    -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -gline-tables-only -Xswiftc -index-ignore-system-modules
 )
 
+# Examples enables these traits. A build of the root package can share its folder only if it enables them, too.
+examples_traits=(--traits 'TLS,ConfigurationSupport')
+
 # choose_debug_build: sets the arguments of each package's debug build, which all scripts share. Incremental builds have the
-# flags and the folder of a bare `swift build`, so neither kind rebuilds the other's work.
+# flags and the folders of a bare `swift build`, so neither kind rebuilds the other's work.
 # shellcheck disable=SC2034 # for the scripts that source this file
 choose_debug_build() {
-    local flags=("${whole_modules[@]}")
+    local flags=("${whole_modules[@]}" "${build_system[@]}") traits=("${examples_traits[@]}")
+    # Both packages use one folder, so that the library is compiled once. SwiftPM must not reuse the other's build plan.
+    flags+=(--disable-build-manifest-caching)
     debug_folder=.build-debug
+    examples_folder=$ROOT/$debug_folder
     if [[ ${REDIS_LOCKS_INCREMENTAL-} == 1 ]]; then
-        flags=(-c debug)
+        flags=(-c debug "${build_system[@]}")
+        traits=()
         debug_folder=.build
+        examples_folder=$ROOT/Examples/$debug_folder
     fi
-    flags+=("${build_system[@]}")
-    debug_root=(--scratch-path "$ROOT/$debug_folder" --package-path "$ROOT" "${flags[@]}")
-    debug_examples=(--scratch-path "$ROOT/Examples/$debug_folder" --package-path "$ROOT/Examples" "${flags[@]}")
+    debug_root=(--scratch-path "$ROOT/$debug_folder" --package-path "$ROOT" "${flags[@]}" ${traits[@]+"${traits[@]}"})
+    debug_examples=(--scratch-path "$examples_folder" --package-path "$ROOT/Examples" "${flags[@]}")
     debug_benchmarks=(--scratch-path "$ROOT/Benchmarks/$debug_folder" --package-path "$ROOT/Benchmarks" "${flags[@]}")
 }
 choose_debug_build

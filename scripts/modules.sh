@@ -5,10 +5,13 @@
 # Brings the modules up to date, and sets module_options to what a compiler needs to import them.
 find_modules() {
     local binaries=$ROOT/$debug_folder/debug map
-    swift_build "${debug_root[@]}" >&2
+    # scripts/test has built the modules before it sets this variable.
+    [[ -n ${REDIS_LOCKS_PROGRAMS-} ]] || swift_build "${debug_root[@]}" >&2
     module_options=(-I "$binaries/Modules")
     for map in "$ROOT"/Sources/*/module.modulemap "$ROOT/$debug_folder"/checkouts/*/Sources/*/{,include/}module.modulemap \
         "$binaries"/*.build/module.modulemap; do
+        # The tests of both packages make a module of the same folder, and the compiler refuses to see both.
+        [[ $map != *TestDefaults.build/* ]] || continue
         if [[ -f $map ]]; then module_options+=(-Xcc "-fmodule-map-file=$map"); fi
     done
 }

@@ -51,8 +51,7 @@ build_fleet() { Tests/Compatibility/mixed-fleet --build; }
 
 # Builds with the traits of Examples, which shares this build folder.
 build_workers() {
-    local traits=(--traits 'TLS,ConfigurationSupport')
-    optimize . --product lock-worker "${traits[@]}" && optimize . --product reservation-worker "${traits[@]}"
+    optimize . --product lock-worker "${examples_traits[@]}" && optimize . --product reservation-worker "${examples_traits[@]}"
 }
 build_redislock() { optimize Examples --product redislock; }
 build_service() { optimize Examples; }

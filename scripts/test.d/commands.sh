@@ -16,12 +16,22 @@ swift_test() {
 # directly, because `swift test` recompiles all manifests whenever the environment has changed.
 test_package() (
     cd "$1" || return
+    case $1 in
+        .) name=swift-redis-locks options=("${debug_root[@]}") ;;
+        Examples) name=redislock-examples options=("${debug_examples[@]}") ;;
+        Benchmarks) name=redis-locks-benchmarks options=("${debug_benchmarks[@]}") ;;
+    esac
     if [[ $(uname) == Linux ]]; then
-        launch_tests "$debug_folder"/debug/*PackageTests.xctest --testing-library swift-testing "${@:2}"
+        launch_tests "$(scratch_of "$1")/debug/${name}PackageTests.xctest" --testing-library swift-testing "${@:2}"
     else
-        swift_test --scratch-path "$debug_folder" "${@:2}"
+        launch_tests swift test --skip-build --disable-xctest "${options[@]}" "${@:2}"
     fi
 )
+
+# scratch_of PACKAGE: the folder of its debug build.
+scratch_of() {
+    if [[ $1 == Examples ]]; then echo "$examples_folder"; else echo "$ROOT/$1/$debug_folder"; fi
+}
 
 launch_tests() {
     settle_disk
@@ -51,7 +61,7 @@ bare_tests() {
 
 # debug PACKAGE SCRIPT ARGUMENT...: runs a script with the programs that have been built for the package's tests.
 debug() {
-    REDIS_LOCKS_PROGRAMS=$ROOT/$1/$debug_folder/debug limited 1200 "${@:2}"
+    REDIS_LOCKS_PROGRAMS=$(scratch_of "$1")/debug limited 1200 "${@:2}"
 }
 
 # optimized SCRIPT ARGUMENT...: runs a script with the optimized programs that have been built for it.

@@ -4,7 +4,7 @@
 # --ci repeats only these targets of the first tier, which drive the reactor's thread and real connections.
 connected_targets=ReactorTests,HiredisTests,IntegrationCoreTests,ReservationsSQLiteCoreTests,ReservationsPostgreSQLCoreTests
 
-# This build also covers the newer hiredis, which saves a separate build. The builds without a sanitizer use the older.
+# This build also covers the newer hiredis and the library without traits, which saves separate builds.
 build_thread_sanitizer() (
     local flag flags=(--product swift-redis-locksPackageTests)
     export REDIS_LOCKS_TESTS=$connected_targets
@@ -88,8 +88,7 @@ run_thread_sanitizer() {
     return "$status"
 }
 
-# Only the tests of code that manages C memory are built. They use the trait TLS, which the root package's other test
-# builds lack.
+# Only the tests of code that manages C memory are built, including those of TLS.
 address_sanitizer_tests=HiredisTests,HiredisRealTimeTests,ReactorTests,ReservationsPostgreSQLCoreTests,ReservationsPostgreSQLTests
 
 build_address_sanitizer() {

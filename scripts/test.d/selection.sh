@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh, sanitizers.sh and tiers.sh
+# shellcheck shell=bash disable=SC2154 # the variables are those of phases.sh and tiers.sh
 # For scripts/test: selects the tests of an area and of the first tier, and checks that every test is in some tier.
 
 # any_of TARGET...: a filter for the tests of these targets.
@@ -36,7 +36,7 @@ tests_other_than() {
 
 # default_targets PACKAGE: the test targets that a manifest declares by default, which are its first tier.
 default_targets() {
-    swift package --package-path "$1" --scratch-path "$1/$debug_folder" dump-package |
+    swift package --package-path "$1" --scratch-path "$(scratch_of "$1")" dump-package |
         python3 -c 'import json, sys; print(*(t["name"] for t in json.load(sys.stdin)["targets"] if t["type"] == "test"))'
 }
 
@@ -63,8 +63,6 @@ check_tiers() {
         for file in $(project_files "${1/#./Tests}/*.swift" | tr '\n' '\0' | xargs -0 grep -lE '^ *@Test'); do
             target=$(sed -E 's|^(.*/[A-Za-z]+Tests)/.*|\1|' <<<"$file")
             grep -q "^${target##*/}\." "$logs/listed" || echo "$file"
-            # Only the address sanitizer's build has the trait TLS.
-            if grep -q '#if TLS' "$file" && [[ ,$address_sanitizer_tests, != *,${target##*/},* ]]; then echo "$file"; fi
         done
     )
     if grep -E "$first_tier_tests.*$real_time" "$logs/listed"; then

@@ -48,7 +48,7 @@ unit_phases() {
         patient_tests Examples --filter '\.(StockFile|ReservationExport|ReleasedColumn|Part|Backlog)Tests/'
     $phase bench benchmarks 'the harness without servers' \
         patient_tests Benchmarks --filter '\.(Report|Sample|Statistics)Tests/'
-    $phase docs libraries 'the manual' scripts/check-readme
+    $phase docs libraries 'the manual' debug . scripts/check-readme
 }
 
 first_phases() {
@@ -62,8 +62,8 @@ first_phases() {
 
 # docs_phases BUILD
 docs_phases() {
-    $phase docs "$1" 'the manual' scripts/check-readme
-    $phase docs "$1" documentation limited 600 scripts/check-docs
+    $phase docs "$1" 'the manual' debug . scripts/check-readme
+    $phase docs "$1" documentation debug . scripts/check-docs
 }
 
 ci_phases() {

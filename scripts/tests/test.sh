@@ -54,7 +54,7 @@ chmod +x "$work"/bin/*
 for script in scripts/{check,lint,check-readme,check-docs,simulate,tests/some.sh,test.d/stall.py,test.d/{alembic,alerts,cronsim,browser,openapi,bench,fresh-system}.sh} \
     scripts/{torture,torture-reservations,chaos-service,bench} Tests/Compatibility/{mixed-fleet,install} \
     Tests/Locks/{Interop/run,Model/check} Tests/Manual/run-readme bin/{redislock,reservation-service} \
-    {.,Examples,Benchmarks}/.build{,-debug}/debug/PackageTests.xctest; do
+    {.,Examples,Benchmarks}/.build{,-debug}/debug/{swift-redis-locks,redislock-examples,redis-locks-benchmarks}PackageTests.xctest; do
     cp "$work/bin/swift" "$work/$script"
 done
 
@@ -74,7 +74,7 @@ for call in '^(ATests|LongTests|BTests)' '^(CTests)' 'only RedislockCoreTests,';
 check 'the first tier builds only the default targets' called 'only ATests,CTests, ['
 ci=(some.sh sanitize=thread 'mixed-fleet --shop' 'mixed-fleet  [' chaos-service '--filter ^TortureTests'
     check-docs check-readme 'check  [' 'lint  [' shellcheck luacheck 'demo --port 0 --once')
-full=('--traits TLS' sanitize=address 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
+full=(sanitize=address 'simulate --check [' '-c release' 'install  [' 'torture --failovers'
     '--filter \.ProviderTests' run-readme fresh-system.sh alembic.sh alerts.sh cronsim.sh browser.sh openapi.sh chromium Benchmarks valkey-server 'swift test --package-path . [' 'swift test --package-path Examples [')
 for call in "${ci[@]}" "${full[@]}"; do check "the first tier does not run $call" spared "$call"; done
 check 'tests get a closed port instead of the server that the environment names' called 'tests.xml [redis://127.0.0.1:1 ]'
@@ -87,6 +87,7 @@ first_calls() {
     grep -m 2 '^[a-z-]*PackageTests' "$work/calls" | sed 's/ --xunit-output .*//'
 }
 first_tier=$(first_calls)
+check 'both packages share one build folder' test "$(grep -cF -- "--scratch-path $(cd "$work" && pwd -P)/.build-debug " <<<"$first_builds")" -eq 2
 check 'the first tier compiles whole modules' test "$(grep -c whole-module <<<"$first_builds")" -eq 2
 
 : >"$work/calls"
@@ -128,7 +129,7 @@ check '--full succeeds' answers 0 --full
 for call in "${ci[@]}" "${full[@]}"; do check "--full runs $call" called "$call"; done
 check 'the nightly jobs together run each phase of --full once' test "$(phases | sort)" = "$(sort "$work/phases")"
 check 'tests in real time come after the last build' \
-    awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build / && !/Examples\/.build-debug/ { late = 1 }
+    awk '/--filter [^ ]*InRealTime/ { began = 1 } began && /^swift build|--build / && !/--product reservation-service|--show-bin-path/ { late = 1 }
         END { exit late || !began }' "$work/calls"
 
 check 'service --ci succeeds' answers 0 service --ci
@@ -159,9 +160,6 @@ echo '@Test func three() {}' >"$work/Tests/Support/BTests/Three.swift"
 check 'a test in a folder that is no target fails --ci' answers 1 --ci
 check 'the file that is in no target is named' said Tests/Support/BTests/Three.swift
 rm "$work/Tests/Support/BTests/Three.swift"
-printf '%s\n' '#if TLS' '@Test func four() {}' >"$work/Tests/Locks/ATests/Four.swift"
-check 'a test of TLS in a target that is never built with TLS fails --ci' answers 1 locks --ci
-rm "$work/Tests/Locks/ATests/Four.swift"
 UNRUN_TEST='ATests.Other/twoInRealTime()' check 'a test in real time in the first tier fails --ci' answers 1 locks --ci
 check 'the test in real time is told to move' said 'Move them to a longer suite'
 

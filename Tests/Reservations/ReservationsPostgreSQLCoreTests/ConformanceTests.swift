@@ -3,10 +3,9 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-/// Each test runs its cases serially, so that concurrent tests do not exhaust the shared server's connections.
 @Suite("The PostgreSQL store", .timeLimit(.minutes(10)))
 struct ConformanceTests {
-    @Test("The PostgreSQL store meets the store contract", .serialized, arguments: StoreConformance.storeChecks)
+    @Test("The PostgreSQL store meets the store contract", arguments: StoreConformance.storeChecks)
     func contract(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
             try await withRig { try await check.run($0) }
@@ -14,7 +13,7 @@ struct ConformanceTests {
     }
 
     @Test(
-        "The PostgreSQL store meets the contracts for orders and inventory", .serialized,
+        "The PostgreSQL store meets the contracts for orders and inventory",
         arguments: StoreConformance.shopChecks)
     func shop(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
@@ -23,7 +22,7 @@ struct ConformanceTests {
     }
 
     @Test(
-        "The PostgreSQL store's audit finds orders that were corrupted with SQL", .serialized,
+        "The PostgreSQL store's audit finds orders that were corrupted with SQL",
         arguments: Forgery.allCases)
     func audit(forgery: Forgery) async throws {
         try await withPatientStore { store in
@@ -34,7 +33,7 @@ struct ConformanceTests {
     }
 
     @Test(
-        "The PostgreSQL store meets the contract for batches", .serialized,
+        "The PostgreSQL store meets the contract for batches",
         arguments: StoreConformance.batchingStoreChecks)
     func batches(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {
@@ -43,7 +42,7 @@ struct ConformanceTests {
     }
 
     @Test(
-        "The PostgreSQL store withstands the known failures of distributed locks", .serialized,
+        "The PostgreSQL store withstands the known failures of distributed locks",
         arguments: StoreConformance.lockChecks)
     func lockCatalogue(check: ConformanceCheck) async {
         await #expect(throws: Never.self) {

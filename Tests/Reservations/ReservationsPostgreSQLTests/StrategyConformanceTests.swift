@@ -3,11 +3,10 @@ import ReservationStoreConformance
 import Reservations
 import Testing
 
-/// Each test runs its cases serially, so that concurrent tests do not exhaust the shared server's connections.
 @Suite("The PostgreSQL store under each strategy", .timeLimit(.minutes(10)))
 struct StrategyConformanceTests {
     @Test(
-        "Each strategy withstands the catalogue of failures on PostgreSQL", .serialized,
+        "Each strategy withstands the catalogue of failures on PostgreSQL",
         arguments: StoreConformance.catalogue,
         TestedStrategy.allCases)
     func catalogue(check: ConformanceCheck, strategy: TestedStrategy) async {
@@ -17,7 +16,7 @@ struct StrategyConformanceTests {
     }
 
     @Test(
-        "Each strategy passes the group commit checks on PostgreSQL", .serialized,
+        "Each strategy passes the group commit checks on PostgreSQL",
         arguments: StoreConformance.groupCommitChecks,
         TestedStrategy.allCases)
     func groupCommit(check: ConformanceCheck, strategy: TestedStrategy) async {
@@ -27,7 +26,7 @@ struct StrategyConformanceTests {
     }
 
     @Test(
-        "Each strategy passes the checks of best seats and windows of sale on PostgreSQL", .serialized,
+        "Each strategy passes the checks of best seats and windows of sale on PostgreSQL",
         arguments: StoreConformance.strategyChecks,
         TestedStrategy.allCases)
     func seating(check: ConformanceCheck, strategy: TestedStrategy) async {
@@ -37,7 +36,7 @@ struct StrategyConformanceTests {
     }
 
     @Test(
-        "Random histories of calls keep the guarantees on PostgreSQL", .serialized, arguments: UInt64(1)...3,
+        "Random histories of calls keep the guarantees on PostgreSQL", arguments: UInt64(1)...3,
         TestedStrategy.allCases)
     func histories(seed: UInt64, strategy: TestedStrategy) async {
         await #expect(throws: Never.self) {

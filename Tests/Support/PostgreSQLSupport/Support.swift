@@ -63,10 +63,15 @@ package func withStore(
 
 /// Like `withStore`, but no statement times out if the machine stalls. The store then settles too slowly for a service
 /// to wait out a broken connection.
-package func withPatientStore(url: String? = nil, _ body: (PostgreSQLReservationStore) async throws -> Void)
-    async throws
-{
-    try await withStore(url: url, { ($0.lockTimeout, $0.statementTimeout) = (.seconds(60), .seconds(90)) }, body)
+package func withPatientStore(
+    url: String? = nil, schema: String = freshSchema(), _ body: (PostgreSQLReservationStore) async throws -> Void
+) async throws {
+    let configure = { (configuration: inout PostgreSQLReservationStore.Configuration) in
+        configuration.lockTimeout = .seconds(60)
+        configuration.statementTimeout = .seconds(90)
+        configuration.schema = schema
+    }
+    try await withStore(url: url, configure, body)
 }
 
 /// Runs `body` with a shop whose locks do not time out, and with a second client for its database.
@@ -159,7 +164,8 @@ package enum TestedStrategy: String, CaseIterable, Sendable {
 
 /// Runs `body` with a rig that has its own store, and a lock client whose clock does not advance.
 package func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async throws -> Void) async throws {
-    try await withPatientStore { store in
+    let schema = freshSchema()
+    try await withPatientStore(schema: schema) { store in
         let bed = try LockTestBed()
         let chosen: Strategy =
             switch strategy {
@@ -180,6 +186,8 @@ package func withRig(_ strategy: TestedStrategy = .atomic, _ body: (Rig) async t
         await bed.shutdown()
         try result.get()
     }
+    // PostgreSQL searches all functions that have a name, so hundreds of schemas would double the time of each test.
+    try await withClient { _ = try await $0.query("DROP SCHEMA \(schema) CASCADE") }
 }
 
 /// Collects notices that arrive on another thread.

@@ -50,7 +50,10 @@ struct RepeatedRunTests {
 
     @Test("Two operators repeat a run of 90 minutes once, which ends the alert", arguments: guarantees, [1, 3])
     func twoOperators(guarantee: RunGuarantee, nodes: Int) async throws {
-        try await ServiceBed.with(nodes: nodes) { bed, test in
+        try await ServiceBed.with(nodes: nodes) {
+            // The renewals of so long a run take most of this test's time.
+            $0.ttl = .seconds(60)
+        } test: { bed, test in
             let fleet = try await processAfterLoss(test, guarantee)
             let jobs = try (0..<2).map { _ in
                 try job(test, on: bed.makeClient(), guarantee) { try await test.work(for: 90 * 60) }

@@ -103,7 +103,7 @@ struct OperatingTests {
             try await TestService.with(nodes: ["redis://shop@127.0.0.1:\(redis.port)"]) {
                 $0.nodes.passwordFile = file
             } _: { service async throws in
-                try await service.waitForReadiness(200)
+                try await service.expectReadiness(200)
             }
         }
     }
@@ -143,7 +143,7 @@ struct OperatingTests {
                 settings.limits.requestTime = .seconds(10)
                 settings.nodes.restartGuard = .unsafeOff
             } _: { service in
-                try await service.waitForReadiness(200)
+                try await service.expectReadiness(200)
                 try await RedisTestServer.blocking { try redis.kill() }
                 try await waitUntil("the service is not ready") {
                     try await service.send(.GET, "/readyz").status == 503

@@ -32,7 +32,7 @@ struct SharedRedisTests {
         try await waitUntil("the queued request is granted") {
             try await service.hold("{\"item\":\"drop-queued\"}", as: buyer, key: key).status == 201
         }
-        try await service.waitForReadiness(200)
+        try await service.expectReadiness(200)
     }
 
     @Test(
@@ -119,7 +119,7 @@ struct SharedRedisTests {
             } _: { service in
                 let status = try await service.shop.locks.status(of: keys[0])
                 #expect(status.isHeld == true)
-                try await service.waitForReadiness(200)
+                try await service.expectReadiness(200)
             }
         }
     }
@@ -138,9 +138,7 @@ struct SharedRedisTests {
                     }
                     try await Self.sellInLine(winner)
                 }
-                try await waitUntil("the blocked service is ready again") {
-                    try await loser.send(.GET, "/readyz").status == 200
-                }
+                try await loser.expectReadiness(200)
             }
         }
     }

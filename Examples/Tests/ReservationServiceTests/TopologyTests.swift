@@ -15,7 +15,7 @@ struct TopologyTests {
         try await TestService.with(nodes: [url]) {
             $0.nodes.maximumTTL = .seconds(5)
         } _: { service in
-            try await service.waitForReadiness(200)
+            try await service.expectReadiness(200)
             try await body(service)
         }
     }
@@ -45,12 +45,12 @@ struct TopologyTests {
                 #expect(try await service.verdict(onSeats: ["A1", "A2"]) == 201)
                 try group.master.kill()
                 try await group.waitForFailover()
-                try await service.waitForReadiness(200)
+                try await service.expectReadiness(200)
                 #expect(try await service.verdict(onSeats: ["A2", "A3"]) == 409)
                 #expect(try await service.verdict(onSeats: ["A3", "A4"]) == 201)
                 for replica in group.replicas where replica.isAnswering { try replica.kill() }
                 try await waitUntil("the master is alone") { group.followers(of: group.master) == 0 }
-                try await service.waitForReadiness(503)
+                try await service.expectReadiness(503)
                 for _ in 1...3 { #expect(try await service.send(.GET, "/readyz").json["locks"] as? Bool == false) }
             }
         }

@@ -168,7 +168,7 @@ package struct TestService: Sendable {
     }
 
     /// The probe gives its checks only 2 s, so a single 503 may come from a stalled machine.
-    package func waitForReadiness(_ status: Int) async throws {
+    package func expectReadiness(_ status: Int) async throws {
         try await waitUntil("/readyz answers \(status)") { try await send(.GET, "/readyz").status == status }
     }
 }

@@ -35,7 +35,11 @@ build_benchmarks() { build "${debug_benchmarks[@]}" --build-tests; }
 
 # await_use BUILD: waits until the phase that needs this build has ended, because the next build replaces its programs.
 await_use() {
-    while [[ "$builds " == *" $1 "* && ! -e $logs/$1.used ]]; do sleep 0.2; done
+    while [[ "$builds " == *" $1 "* && ! -e $logs/$1.used ]]; do
+        # If scripts/test has been killed, nobody will end this job.
+        kill -0 $$ 2>/dev/null || exit 1
+        sleep 0.2
+    done
 }
 
 # An incremental build compiles file by file, and can warn where a build of whole modules does not.

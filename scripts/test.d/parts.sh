@@ -11,10 +11,11 @@ part_swiftpm() {
 
 part_programs() {
     $phase locks root 'all time zones' run_tests . --filter "$all_zones"
-    $phase locks root 'cron lines beside cronsim' limited 600 scripts/test.d/cronsim.sh
     $phase docs - 'the alert rules' limited 600 scripts/test.d/alerts.sh
     $phase locks,reservations root 'the drills of the alerts' run_tests . --filter "$alert_drills"
     $phase service examples openapi.json limited 600 scripts/test.d/openapi.sh
+    # This runs SwiftPM, which would wait for a build in the same folder.
+    $timed_phase locks root 'cron lines beside cronsim' limited 600 scripts/test.d/cronsim.sh
     $timed_phase service examples 'the migration under Alembic' limited 600 scripts/test.d/alembic.sh
     $timed_phase service examples 'the pages in a browser' limited 1200 scripts/test.d/browser.sh
     $timed_phase locks,cli examples 'beside redis-py' limited 900 Tests/Locks/Interop/run

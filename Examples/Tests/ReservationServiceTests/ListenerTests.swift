@@ -64,7 +64,6 @@ struct ListenerTests {
                     let path = "/v1/requests/a/events"
                     var line = try service.events(path, as: buyers[0]).makeAsyncIterator()
                     #expect(try await line.next() != nil)
-                    // The timeout is short because a wrongly accepted stream would never end.
                     let refused = try await service.send(.GET, path, as: buyers[0])
                     #expect(refused.code == "too-many-streams")
                     var item = try service.events("/v1/items/poster/events").makeAsyncIterator()

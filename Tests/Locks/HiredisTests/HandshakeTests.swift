@@ -154,7 +154,7 @@ struct HandshakeTests {
                 await client.keepConnected()
                 let reasons = await health.wait { $0.contains { $0.reason?.code == .connectFailed } }.compactMap(
                     \.reason)
-                #expect(reasons.contains { $0.code == .connectFailed }, "\(reasons)")
+                #expect(reasons.allSatisfy { [.connectFailed, .connectTimedOut].contains($0.code) }, "\(reasons)")
             }
             try server.resume()
         }

@@ -13,9 +13,9 @@ struct FixedTimersTests {
         arguments: [(300, 200), (1_200, 800), (1_800, 1_000), (60_000, 1_000)])
     func replicaWait(writeTime: Int, wait: Int) throws {
         let rules: TermRules = try #require(TermRules(RedisLocks.Configuration(), isDiscovered: true))
-        let time: InlineTime = InlineTime()
-        let master: LonelyMaster = LonelyMaster(time)
-        let confirmer: Confirmer = Confirmer(
+        let time = InlineTime()
+        let master = LonelyMaster(time)
+        let confirmer = Confirmer(
             master, needed: rules.confirmations, longestWait: rules.longestReplicaWait, timers: time, turns: time)
         var failureTimes: [Duration] = []
         confirmer.confirm(
@@ -45,7 +45,7 @@ struct FixedTimersTests {
         arguments: [(100, 400), (600, 2_000), (60_000, 2_000)])
     func stallBound(timeout: Int, silence: Int) throws {
         // The factory opens no connection.
-        let factory: NodeFactory = try NodeFactory(
+        let factory = try NodeFactory(
             .node("redis://127.0.0.1:1"), configuration: RedisLocks.Configuration())
         let longest: Duration = factory.connection.longestSilence(toRequestWith: .milliseconds(timeout))
         #expect(longest == .milliseconds(silence))
@@ -53,7 +53,7 @@ struct FixedTimersTests {
 
     @Test("A shutdown waits one second for a request that gets no response")
     func closing() async throws {
-        var configuration: RedisLocks.Configuration = RedisLocks.Configuration()
+        var configuration = RedisLocks.Configuration()
         // The request must not time out first.
         configuration.connectTimeout = .seconds(30)
         try await LockTestBed.with(configuration: configuration) { bed in
@@ -67,11 +67,23 @@ struct FixedTimersTests {
         }
     }
 
+    /// A connection takes its time from a real reactor, so only the values can be checked here. `RefusalTests`,
+    /// `PromotionTests` and `WaitingTests` check what happens when such a timer fires.
+    @Test("The timers of a real connection have their defaults unless a test lengthens them")
+    func connectionTimers() {
+        let timers = RedisLocks.Configuration().fixedTimers
+        #expect(timers.roleCheckInterval == .seconds(5))
+        #expect(timers.notificationTimeout == .seconds(2))
+        #expect(timers.replicaWaitMargin == .milliseconds(500))
+        // A longer check would delay the replacement of a silent connection.
+        #expect(timers.checkTimeout == timers.stallBound / 4)
+    }
+
     /// Returns when a server is asked about its replicas during the first ten seconds of a connection.
     private func checkTimes(replicasAtHandshake: Int, later: Int) -> [Duration] {
-        let time: InlineTime = InlineTime()
-        let primary: SteadyPrimary = SteadyPrimary(time, replicasAtHandshake: replicasAtHandshake, later: later)
-        let watch: ReplicaWatch = ReplicaWatch(
+        let time = InlineTime()
+        let primary = SteadyPrimary(time, replicasAtHandshake: replicasAtHandshake, later: later)
+        let watch = ReplicaWatch(
             primary, fixedTimers: RedisLocks.Configuration().fixedTimers, timers: time)
         watch.start()
         time.advance(by: .seconds(10))

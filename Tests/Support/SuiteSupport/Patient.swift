@@ -24,8 +24,8 @@ package enum RealTime {
 }
 
 extension RedisLocks.Configuration {
-    /// The default of all fixtures. A machine that stalls for several seconds causes no timeout, and the client sends no
-    /// periodic checks that a test could count.
+    /// The default of all fixtures. A machine that stalls for several seconds causes no timeout. In the root package,
+    /// the only periodic request that a test could count is the probe of a subscription.
     package static var patient: RedisLocks.Configuration {
         var configuration = RedisLocks.Configuration()
         configuration.ttl = .seconds(60)

@@ -37,10 +37,9 @@ struct ClusterChangeTests {
             let before = try await locks.withLock(name) { $0.fencingToken }
             let move = try cluster.beginMove(cluster.slot(of: name), to: cluster.master(ofShard: 2))
             // An attempt that meets a stall reports a timeout instead.
-            try await waitUntil("the error names the slot") {
-                let error = try await refusal(locks, name)
-                return error.code == .quorumUnreachable && error.message.contains("slot \(move.slot) is being moved")
-            }
+            var error = try await refusal(locks, name)
+            while case .timedOut = error.outcomes.first { error = try await refusal(locks, name) }
+            #expect(error.code == .quorumUnreachable && error.message.contains("slot \(move.slot) is being moved"))
             async let token = locks.withLock(name, wait: .patient) { $0.fencingToken }
             try await cluster.finishMove(move)
             #expect(try await token > before)

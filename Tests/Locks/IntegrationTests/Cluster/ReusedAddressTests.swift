@@ -64,10 +64,7 @@ struct ReusedAddressTests {
             try await with(.cluster) { other in
                 let names = try cluster.namesOnAllShards()
                 try await FaultProxy.with(to: cluster.servers[0].port) { seed in
-                    let configuration = RedisLocks.Configuration.brisk.with {
-                        $0.failoverGuard = .unsafeOff
-                        $0.fixedTimers = FixedTimers()
-                    }
+                    let configuration = RedisLocks.Configuration.brisk.with { $0.failoverGuard = .unsafeOff }
                     try await RedisLocks.with(
                         .cluster("redis+cluster://127.0.0.1:\(seed.port)"), configuration: configuration
                     ) {

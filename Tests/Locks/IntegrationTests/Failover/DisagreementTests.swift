@@ -179,10 +179,7 @@ struct DisagreementTests {
         try await withServers(2) { masters in
             try await withSentinels([(masters[0], 0), (masters[0], 0)]) { sentinels in
                 let nodes = LockNodes.sentinel(url(sentinels.map(\.port)))
-                let configuration = RedisLocks.Configuration.brisk.with {
-                    $0.failoverGuard = .unsafeOff
-                    $0.fixedTimers = FixedTimers()
-                }
+                let configuration = RedisLocks.Configuration.brisk.with { $0.failoverGuard = .unsafeOff }
                 try await RedisLocks.with(nodes, configuration: configuration) { locks in
                     try await locks.connect()
                     for server in [sentinels[0], masters[0]] { try server.kill() }

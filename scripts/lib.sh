@@ -26,6 +26,9 @@ whole_modules=(
     -Xswiftc -num-threads -Xswiftc 2 -Xswiftc -gline-tables-only -Xswiftc -index-ignore-system-modules
 )
 
+# SwiftPM passes the traits to the compiler in the order of a set. If that order changes, it compiles everything again.
+stable_order=SWIFT_DETERMINISTIC_HASHING=1
+
 # Examples enables these traits. A build of the root package can share its folder only if it enables them, too.
 examples_traits=(--traits 'TLS,ConfigurationSupport')
 
@@ -149,7 +152,7 @@ swift_build() {
     (
         # If sent to the whole process group, these signals would kill `swift build` but leave its compilers running.
         trap '' TERM HUP
-        exec_interruptible swift build "${build_system[@]}" "$@"
+        exec_interruptible env "$stable_order" swift build "${build_system[@]}" "$@"
     ) <&0 2>&1 | (
         trap '' INT TERM HUP
         without_build_noise

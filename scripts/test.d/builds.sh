@@ -76,7 +76,7 @@ optimized_folder=$ROOT/.build-release
 build() {
     local log=$logs/build status=0
     ((REDIS_LOCKS_ALLOW_WARNINGS)) || repeat_warnings "$2"
-    swift build "$@" >"$log" 2>&1 || status=$?
+    env "$stable_order" swift build "$@" >"$log" 2>&1 || status=$?
     without_build_noise <"$log"
     [[ $status -eq 0 ]] || return 1
     if ((REDIS_LOCKS_ALLOW_WARNINGS)); then

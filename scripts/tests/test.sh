@@ -35,6 +35,11 @@ if [ "$1" = package ]; then
     echo "{\"targets\": [{\"name\": \"Library\", \"type\": \"regular\"}$targets]}"
     exit
 fi
+# Only builds hash deterministically, because that could hide a test's dependence on the order of a set.
+case "${0##*/} $1 ${SWIFT_DETERMINISTIC_HASHING-} $*" in
+    'swift build  build --scratch-path'*whole-module*--product*) exit 9 ;;
+    *'.xctest --testing-library 1 '*) exit 9 ;;
+esac
 call="${0##*/} $*${REDIS_LOCKS_TESTS:+ only $REDIS_LOCKS_TESTS}"
 echo "$call [$REDISLOCK_NODES ${PGSSLMODE-}]" >>"$ROOT/calls"
 case $call in *"${CALL:-no call}"*) echo "$SAYS" && exit "$ENDS" ;; esac

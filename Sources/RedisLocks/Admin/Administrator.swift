@@ -149,7 +149,8 @@ struct Administrator {
     private func namelessAcquire(top: Int64) -> AcquireRequest {
         var generator = SystemEntropy()
         return AcquireRequest(
-            names: [], owner: OwnerID(using: &generator), ttl: 1, top: top, guardTime: guardTime?.milliseconds ?? 0)
+            names: [], owner: OwnerID(using: &generator), ttl: 1, top: top,
+            restartRule: RestartRule(quarantine: guardTime))
     }
 
     private func refusals(after found: NodePoll.Answers) async throws(LockError) -> [NodeInitialization] {

@@ -6,7 +6,7 @@ struct RequestBatch {
     /// What all members of a batch have in common.
     enum Kind: Equatable {
         case release
-        case acquire(ttl: Int64, guardTime: Int64, process: Int?, isDurable: Bool, hasLanes: Bool, term: Term?)
+        case acquire(ttl: Int64, rule: RestartRule, process: Int?, isDurable: Bool, hasLanes: Bool, term: Term?)
     }
 
     final class Member {
@@ -26,7 +26,7 @@ struct RequestBatch {
                     acquire.claim == nil, acquire.handle == nil
                 else { return nil }
                 kind = .acquire(
-                    ttl: acquire.ttl, guardTime: acquire.guardTime, process: acquire.checkedProcess,
+                    ttl: acquire.ttl, rule: acquire.restartRule, process: acquire.checkedProcess,
                     isDurable: acquire.isDurable,
                     hasLanes: acquire.top > 0, term: acquire.term)
                 name = acquire.names[0]
@@ -91,7 +91,7 @@ struct RequestBatch {
     // MARK: On the wire
 
     func call(runID: String, in keyspace: Keyspace) -> RedisScriptCall {
-        guard case .acquire(let ttl, let guardTime, _, let isDurable, let hasLanes, let term) = kind else {
+        guard case .acquire(let ttl, let rule, _, let isDurable, let hasLanes, let term) = kind else {
             return RedisScriptCall(Self.release, keys: members.count) { [members] command in
                 for member in members { command.append(bytes: member.name.bytes) }
                 for member in members { command.append(bytes: member.owner.bytes) }
@@ -102,9 +102,9 @@ struct RequestBatch {
             let tokens = hasLanes ? keyspace.lanesKey : keyspace.sequenceKey
             command.append(tokens)
             // Without the restart guard, a user needs no permission for the boot record.
-            command.append(AcquireRequest.usesBootRecord(guardTime) ? keyspace.bootKey : tokens)
+            command.append(rule.usesBootRecord ? keyspace.bootKey : tokens)
             command.append(ttl)
-            command.append(guardTime)
+            command.append(rule.argument)
             command.append(runID)
             command.append(isDurable ? "1" : "0")
             for member in members { command.append(bytes: member.owner.bytes) }

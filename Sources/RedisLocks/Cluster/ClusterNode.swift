@@ -69,7 +69,7 @@ package final class ClusterNode: LockNode {
 
     private func route(_ request: NodeRequest, _ deadline: Instant, _ completion: @escaping Completion) {
         switch request {
-        case .acquire(let acquire) where acquire.guardTime == 0 && !acquire.names.isEmpty:
+        case .acquire(let acquire) where acquire.restartRule == .off && !acquire.names.isEmpty:
             let spansTags: Bool = acquire.names.contains { $0.tag != acquire.names[0].tag }
             guard spansTags else { return send(request, for: acquire.names[0], deadline, completion) }
             SpanningAcquire(acquire, timers: timers, deadline: deadline) { request, name, deadline, answer in

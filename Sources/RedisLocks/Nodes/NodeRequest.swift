@@ -50,9 +50,7 @@ package struct AcquireRequest: Sendable, Equatable {
     package var block: Int64
     /// The last token of the block that the client proposes to each Redlock node; 0 if a single node issues the tokens.
     package var top: Int64
-    /// The restart guard's quarantine, or 0 for none. ``RestartAwareNode`` passes ``recordedPause``, or else the negated
-    /// rest of a pause that the record does not have.
-    package var guardTime: Int64
+    package var restartRule: RestartRule
     /// The hash of the only server process that may grant the request, if there is such a limit.
     package var checkedProcess: Int?
     package var isDurable: Bool
@@ -67,15 +65,15 @@ package struct AcquireRequest: Sendable, Equatable {
     package var handle: LockHandle?
 
     package init(
-        names: [LockName], owner: OwnerID, ttl: Int64, block: Int64 = 1, top: Int64 = 0, guardTime: Int64 = 0,
-        isDurable: Bool = false, isTracked: Bool = false, kind: LeaseKind = .exclusive
+        names: [LockName], owner: OwnerID, ttl: Int64, block: Int64 = 1, top: Int64 = 0,
+        restartRule: RestartRule = .off, isDurable: Bool = false, isTracked: Bool = false, kind: LeaseKind = .exclusive
     ) {
         self.names = names
         self.owner = owner
         self.ttl = ttl
         self.block = block
         self.top = top
-        self.guardTime = guardTime
+        self.restartRule = restartRule
         self.isDurable = isDurable
         self.isTracked = isTracked
         self.kind = kind
@@ -83,20 +81,15 @@ package struct AcquireRequest: Sendable, Equatable {
 }
 
 extension AcquireRequest {
-    package static let recordedPause: Int64 = -1
-
-    /// The guard's argument for the process that gets the request. One that was not checked reports a brief pause.
-    package func guardArgument(forProcess process: @autoclosure () -> Int) -> Int64 {
-        checkedProcess == nil || checkedProcess == process() ? guardTime : -2
+    /// The rule for the server process that gets the request.
+    package func restartRule(forProcess process: @autoclosure () -> Int) -> RestartRule {
+        checkedProcess == nil || checkedProcess == process() ? restartRule : .uncheckedProcess
     }
-
-    /// Whether the script reads the boot record when it gets this argument.
-    static func usesBootRecord(_ guardArgument: Int64) -> Bool { guardArgument > 0 || guardArgument == recordedPause }
 
     package init(_ terms: LockTerms, owner: OwnerID, isDurable: Bool = false) {
         self.init(
             names: terms.names, owner: owner, ttl: terms.times.keyLifetime.milliseconds,
-            guardTime: terms.times.guardTime?.milliseconds ?? 0, isDurable: isDurable, kind: terms.kind)
+            restartRule: RestartRule(quarantine: terms.times.guardTime), isDurable: isDurable, kind: terms.kind)
     }
 }
 

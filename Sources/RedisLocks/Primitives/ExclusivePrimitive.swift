@@ -89,14 +89,15 @@ extension AcquireRequest {
         let tokens: String =
             top > 0 ? keyspace.lanesKey : keyspace.sequenceKey(of: names[0], isCluster: facts.isCluster)
         command.append(tokens)
-        if Self.usesBootRecord(guardTime) { return command.append(keyspace.bootKey) }
+        if restartRule.usesBootRecord { return command.append(keyspace.bootKey) }
         // Without the guard the script does not read the boot record, but a Redis Cluster wants a key of the same slot.
         command.append(names[0].isPrefixed ? tokens : Keyspace.fenceKey(of: names[0]))
     }
 
     func appendArguments(lanesOf names: [LockName], on facts: ServerFacts, to command: inout RedisCommand) {
         command.append(bytes: owner.bytes)
-        for number in [top, ttl, block, guardArgument(forProcess: facts.processHash)] { command.append(number) }
+        let rule: RestartRule = restartRule(forProcess: facts.processHash)
+        for number in [top, ttl, block, rule.argument] { command.append(number) }
         command.append(facts.runID)
         command.append(isDurable ? "1" : "0")
         guard top > 0 else { return command.append(facts.isCluster ? Keyspace.sequenceExpiry : 0) }

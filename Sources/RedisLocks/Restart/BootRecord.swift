@@ -51,13 +51,14 @@ package struct BootRecord: Sendable, Equatable {
         (1...Self.farthestPauseEnd).contains(pauseEnd - now) ? pauseEnd - now : nil
     }
 
-    func change(from state: String) -> Change {
+    func change(from reading: Reading) -> Change {
         let ids: [String] = [process.runID, process.promotion.isEmpty ? "-" : process.promotion, origin.rawValue]
         // The end is repeated here, so that comparing this one field detects every change.
         let times: [Int64] = [contact, pauseStart, coveredLifetime, pauseEnd, opens]
         let numbers: [Int64] = times + lifetimes.entries.flatMap { [$0.length, $0.until] }
         return Change(
-            expected: state, state: (ids + numbers.map { "\($0)" }).joined(separator: " "), pauseEnd: pauseEnd)
+            expected: reading.state, state: (ids + numbers.map { "\($0)" }).joined(separator: " "),
+            pauseEnd: pauseEnd)
     }
 
     /// Rejects numbers that could overflow in calculations.

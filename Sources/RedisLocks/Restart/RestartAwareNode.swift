@@ -7,7 +7,7 @@ package final class RestartAwareNode: MasterNode {
     /// What an acquire needs from the record. It is kept for a moment, because working it out costs 3 % of a lock.
     private struct Permit {
         let process: Int?
-        let guardTime: Int64
+        let rule: RestartRule
         /// The longest lifetime of a lease for which it holds.
         let lifetime: Int64
         let end: Instant
@@ -20,7 +20,7 @@ package final class RestartAwareNode: MasterNode {
     private let timers: any TimerScheduler
     private let check: ProcessCheck
     private let replicas: ReplicaWatch?
-    private var record: BootRecordKeeper { check.record }
+    private var view: ProcessCheckStateMachine.View? { check.machine.view }
     /// The process of the last handshake, and the last one whose pause was reported.
     private var lastProcess: ServerProcess.ID?
     private var reportedPause: ServerProcess.ID?
@@ -38,7 +38,7 @@ package final class RestartAwareNode: MasterNode {
         leasesEnd = timers.now
         check = ProcessCheck(server, rules: rules, timers: timers, timeout: configuration.connectTimeout)
         replicas = primary.map { ReplicaWatch($0, fixedTimers: configuration.fixedTimers, timers: timers) }
-        check.onRecord = { [weak self] in
+        check.onView = { [weak self] in
             self?.permit = nil
             self?.reportPause(self?.remainingPause)
         }
@@ -70,7 +70,7 @@ package final class RestartAwareNode: MasterNode {
         guard let permit = permit(for: request.ttl) else { return deferAcquire(until: deadline, completion) }
         var request: AcquireRequest = request
         request.checkedProcess = permit.process
-        request.guardTime = permit.guardTime
+        request.restartRule = permit.rule
         node.send(.acquire(request), deadline: deadline) { [self, lifetime = request.ttl] response, reading in
             switch response {
             case .reply(.granted): leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime))
@@ -86,13 +86,12 @@ package final class RestartAwareNode: MasterNode {
     /// `nil` if the acquire has to wait for the check or the delay.
     private func permit(for lifetime: Int64) -> Permit? {
         if let permit, lifetime <= permit.lifetime, timers.now < permit.end { return permit }
-        guard check.isComplete, remainingDelay == 0 else { return nil }
-        record.note(lifetime: lifetime)
-        let ownPause: Int64? = remainingPause.map { -max($0, 2) }
+        guard check.machine.isComplete, remainingDelay == 0 else { return nil }
+        check.handle(.leasing(lifetime: lifetime))
+        let ownPause: RestartRule? = remainingPause.map(RestartRule.ownPause)
         permit = Permit(
-            process: record.view?.processHash,
-            guardTime: record.view?.isStored == true ? AcquireRequest.recordedPause : ownPause ?? 0, lifetime: lifetime,
-            end: timers.now + (ownPause == nil ? .milliseconds(100) : .zero))
+            process: view?.process.hashValue, rule: view?.isStored == true ? .recordedPause : ownPause ?? .off,
+            lifetime: lifetime, end: timers.now + (ownPause == nil ? .milliseconds(100) : .zero))
         return permit
     }
 
@@ -104,23 +103,23 @@ package final class RestartAwareNode: MasterNode {
     private func extend(
         _ request: NodeRequest, by lifetime: Int64, deadline: Instant, _ completion: @escaping Completion
     ) {
-        record.note(lifetime: lifetime)
+        check.handle(.leasing(lifetime: lifetime))
         node.send(request, deadline: deadline) { [self] response, reading in
             if response == .reply(.extended) { leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime)) }
             completion(response, reading)
         }
     }
 
-    private var remainingPause: Int64? { record.view?.record.remainingPause(at: record.now) }
+    private var remainingPause: Int64? { check.machine.remainingPause(at: timers.now) }
 
     private var remainingDelay: Int64 {
-        let left: Int64 = (record.view?.record.opens ?? 0) - record.now
+        let left: Int64 = (view?.record.opens ?? 0) - check.machine.serverTime(of: timers.now)
         return (1...PauseRules.delay).contains(left) ? left : 0
     }
 
     private func reportPause(_ remaining: Int64?) {
-        guard let remaining, reportedPause != record.view?.process else { return }
-        reportedPause = record.view?.process
+        guard let remaining, reportedPause != view?.process else { return }
+        reportedPause = view?.process
         onEvent?(.paused(.milliseconds(remaining)))
     }
 
@@ -150,16 +149,16 @@ package final class RestartAwareNode: MasterNode {
     private func send(forJob request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
         let send: () -> Void = { [self] in
             node.send(request, deadline: deadline) { [self] response, reading in
-                check.note(response, to: request)
+                check.remember(response, to: request)
                 completion(response, reading)
             }
         }
-        if check.isConnected, check.isCurrent { send() } else { afterCheck(deadline: deadline, completion, send) }
+        if check.isReady { send() } else { afterCheck(deadline: deadline, completion, send) }
     }
 
     private func inspect(_ request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
         // Another client may have started or lengthened a pause.
-        if record.isCurrent { record.refresh() }
+        check.handle(.refreshWanted)
         node.send(request, deadline: deadline) { [self] response, reading in
             guard case .reply(.inspected(var inspection)) = response else { return completion(response, reading) }
             check.wait(until: deadline) { [self] _ in
@@ -172,7 +171,7 @@ package final class RestartAwareNode: MasterNode {
     private func initialize(_ request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
         node.send(request, deadline: deadline) { [self] response, reading in
             guard response == .reply(.initialized), node.isCluster != true else { return completion(response, reading) }
-            record.endPause()
+            check.handle(.initialized)
             check.wait(until: deadline) { completion($0.map(NodeResponse.failure) ?? response, reading) }
         }
     }
@@ -184,24 +183,23 @@ package final class RestartAwareNode: MasterNode {
         switch event {
         case .connected where node.isCluster != true: connected()
         case .disconnected, .refused:
-            check.isConnected = false
+            check.handle(.disconnected)
             replicas?.stop()
         default: break
         }
     }
 
     private func connected() {
-        check.isConnected = true
         let process: ServerProcess.ID? = server.process?.id
-        let mayBeNew: Bool = process != lastProcess ?? record.view?.process || process?.runID == ""
+        let mayBeNew: Bool = process != lastProcess ?? view?.process || process?.runID == ""
         lastProcess = process
-        record.connected()
+        check.connected()
         replicas?.start()
         if mayBeNew { onEvent?(.mayHaveLostLeases) }
     }
 
     package func writeBack(deadline: Instant, completion: @escaping () -> Void) {
-        guard !check.jobs.isEmpty, !check.isConnected || !check.isCurrent else { return completion() }
+        guard !check.machine.jobs.isEmpty, !check.isReady else { return completion() }
         ping(deadline: deadline) { _, _ in completion() }
     }
 
@@ -221,7 +219,7 @@ package final class RestartAwareNode: MasterNode {
     /// A client that remembers jobs reconnects even while it is idle, because a new process may need their records.
     package var isWanted: () -> Bool {
         get { node.isWanted }
-        set { node.isWanted = { [weak check] in newValue() || check?.jobs.isEmpty == false } }
+        set { node.isWanted = { [weak check] in newValue() || check?.machine.jobs.isEmpty == false } }
     }
 
     package var onChange: ((NodeChange) -> Void)? {

@@ -52,8 +52,8 @@ extension InMemoryRedis {
     ) throws(ScriptError) -> Int64? {
         let kept = try lanes(at: now)
         var process = Lanes.process(runID, isGuarded: true)
-        if request.guardTime == 0, kept?.process != process { process = Lanes.process(runID, isGuarded: false) }
-        let lag = min(request.guardTime, 1000) * 1000
+        if request.restartRule == .off, kept?.process != process { process = Lanes.process(runID, isGuarded: false) }
+        let lag = min(request.restartRule.argument, 1000) * 1000
         var lanes = Lanes(process: process, first: max(now.microseconds - lag, kept?.first ?? 0))
         if let kept, kept.process == process {
             lanes = kept

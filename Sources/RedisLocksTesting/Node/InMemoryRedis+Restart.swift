@@ -25,11 +25,11 @@ extension InMemoryRedis {
         }
     }
 
-    /// The part of ACQUIRE for a negative guard argument. Returns the rest of the pause in ms.
-    func pause(_ guardArgument: Int64, at now: WallTime) throws(ScriptError) -> Int64? {
+    /// The part of ACQUIRE for a pause. Returns the rest of it in ms.
+    func pause(_ rule: RestartRule, at now: WallTime) throws(ScriptError) -> Int64? {
         let left: Int64 =
-            guardArgument == AcquireRequest.recordedPause
-            ? (Int64(try bootField(Boot.pauseEnd, at: now)) ?? 0) - now.milliseconds : -guardArgument
+            rule == .recordedPause
+            ? (Int64(try bootField(Boot.pauseEnd, at: now)) ?? 0) - now.milliseconds : -rule.argument
         return (1...BootRecord.farthestPauseEnd).contains(left) ? left : nil
     }
 

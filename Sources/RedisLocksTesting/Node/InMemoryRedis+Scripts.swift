@@ -188,8 +188,8 @@ extension InMemoryRedis {
     mutating func quarantine(
         _ request: AcquireRequest, runID: [UInt8], at now: WallTime
     ) throws(ScriptError) -> Int64? {
-        let guardArgument: Int64 = request.guardArgument(forProcess: processID.hashValue)
-        guard guardArgument > 0 else { return guardArgument < 0 ? try pause(guardArgument, at: now) : nil }
+        let rule: RestartRule = request.restartRule(forProcess: processID.hashValue)
+        guard case .quarantine(let length) = rule else { return try pause(rule, at: now) }
         let key = Array(keyspace.bootKey.utf8)
         let boot = try hash(key, at: now)
         let isSameProcess = boot[Boot.process] == runID
@@ -202,7 +202,7 @@ extension InMemoryRedis {
         } else if !isSameProcess, boot[Boot.kept] != runID {
             try setField(Boot.kept, of: key, to: runID, at: now)
         }
-        let remaining = Double(request.guardTime) - (Double(now.milliseconds) - (since ?? 0))
+        let remaining = Double(length) - (Double(now.milliseconds) - (since ?? 0))
         return remaining > 0 ? Int64(remaining) : nil
     }
 }

@@ -98,7 +98,7 @@ final class ConformanceRun {
         case .acquire(let request, let runID):
             if request.names.count > 1 { note("acquire of a set") }
             if request.block > 1 { note("acquire of a block") }
-            guard request.guardTime > 0 else { return }
+            guard request.restartRule != .off else { return }
             if process == nil { note("acquire at a node without a record") }
             let isAnotherProcess = process != nil && process != runID
             if isAnotherProcess {
@@ -116,7 +116,8 @@ final class ConformanceRun {
             return try both(
                 "acquire", scripts.acquire, keys: request.names.map(\.string) + [tokens, Keyspace.unprefixed.bootKey],
                 [
-                    request.owner.text, "\(request.top)", "\(request.ttl)", "\(request.block)", "\(request.guardTime)",
+                    request.owner.text, "\(request.top)", "\(request.ttl)", "\(request.block)",
+                    "\(request.restartRule.argument)",
                     runID,
                     request.isDurable ? "1" : "0",
                 ] + (request.top > 0 ? request.names.map { "\($0.lane)" } : ["0"])

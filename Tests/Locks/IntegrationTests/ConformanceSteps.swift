@@ -27,7 +27,7 @@ extension ConformanceStep: CustomStringConvertible {
         return switch self {
         case .acquire(let request, let runID):
             "acquire \(list(request.names)) by \(short(request.owner)), block \(request.block) to \(request.top), guard "
-                + "\(request.guardTime), process \(runID.prefix(1)), durable \(request.isDurable)"
+                + "\(request.restartRule.argument), process \(runID.prefix(1)), durable \(request.isDurable)"
         case .extend(let names, let owner, _): "extend \(list(names)) by \(short(owner))"
         case .release(let names, let owner): "release \(list(names)) by \(short(owner))"
         case .delete(let key): "delete \(key.prefix(16))"
@@ -100,8 +100,8 @@ struct ConformanceGenerator {
             names: someNames(), owner: owner(), ttl: ttl(),
             block: generator.chance(50) ? 1 : Int64.random(in: 2...32, using: &generator),
             top: mode == .sequence ? 0 : top(now: now),
-            guardTime: generator.chance(70)
-                ? 0 : [10_000, 60_000, 1_000_000_000_000].randomElement(using: &generator) ?? 1,
+            restartRule: generator.chance(70)
+                ? .off : .quarantine([10_000, 60_000, 1_000_000_000_000].randomElement(using: &generator) ?? 1),
             isDurable: generator.chance(50))
         if generator.chance(25), let lastAcquire { request = lastAcquire }
         lastAcquire = request

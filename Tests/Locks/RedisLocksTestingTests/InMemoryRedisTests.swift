@@ -28,7 +28,8 @@ struct InMemoryRedisTests {
         at now: WallTime
     ) -> NodeResponse {
         let request = AcquireRequest(
-            names: names, owner: owner, ttl: 10_000, top: top ?? now.microseconds + 1, guardTime: guardTime,
+            names: names, owner: owner, ttl: 10_000, top: top ?? now.microseconds + 1,
+            restartRule: guardTime > 0 ? .quarantine(guardTime) : .off,
             isDurable: isDurable)
         return redis.execute(.acquire(request), at: now)
     }

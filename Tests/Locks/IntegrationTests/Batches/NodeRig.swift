@@ -80,7 +80,7 @@ extension NodeRequest {
         .acquire(
             AcquireRequest(
                 names: [LockName(key: Array(name.utf8))], owner: .numbered(owner), ttl: ttl, top: top,
-                guardTime: guardTime))
+                restartRule: guardTime > 0 ? .quarantine(guardTime) : .off))
     }
 
     static func release(_ name: String, by owner: Int) -> NodeRequest {

@@ -116,7 +116,7 @@ struct QueueStepGenerator {
             if random.chance(25) { $0.number = pick([1, now.microseconds - 2000, now.microseconds + 2]) }
         }
         caller.request.top = mode == .lanes ? now.microseconds + Int64.random(in: -5...50, using: &random) : 0
-        caller.request.guardTime = random.chance(25) ? 5 : 0
+        caller.request.restartRule = random.chance(25) ? .quarantine(5) : .off
         caller.request.isDurable = random.chance(50)
         return caller
     }

@@ -52,6 +52,14 @@ redis_locks_file redis_locks_lua_read_queue = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/read_queue.lua"
     , 0};
 
+redis_locks_file redis_locks_lua_reclaim = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/reclaim.lua"
+    , 0};
+
+redis_locks_file redis_locks_lua_reclaim_window = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/reclaim_window.lua"
+    , 0};
+
 redis_locks_file redis_locks_lua_record_term = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/record_term.lua"
     , 0};

@@ -17,6 +17,8 @@ extern redis_locks_file redis_locks_lua_occurrence;
 extern redis_locks_file redis_locks_lua_queue;
 extern redis_locks_file redis_locks_lua_read_holder;
 extern redis_locks_file redis_locks_lua_read_queue;
+extern redis_locks_file redis_locks_lua_reclaim;
+extern redis_locks_file redis_locks_lua_reclaim_window;
 extern redis_locks_file redis_locks_lua_record_term;
 extern redis_locks_file redis_locks_lua_release;
 extern redis_locks_file redis_locks_lua_release_batch;

@@ -88,6 +88,7 @@ package final class ClusterNode: LockNode {
             )
         case .release(let names, let owner, let kind):
             sendEach(names, { .release(names: [$0], owner: owner, kind: kind) }, Self.released, deadline, completion)
+        case .reclaim(let reclaim): send(request, for: reclaim.names[0], deadline, completion)
         case .align(let names, _, _): send(request, for: names[0], deadline, completion)
         case .occurrence(let occurrence): send(request, for: occurrence.name, deadline, completion)
         case .raise(let name, _), .inspect(let name, _), .readQueue(let name, _), .look(let name), .breakLock(let name):

@@ -19,6 +19,7 @@ final class EngineSession {
         handles = HandleDriver(context)
         observers = LeaderWatchDriver(context)
         leases.onLoss = { [weak self] in self?.waiters.holderLost($0) }
+        context.nodes.onDisconnect = { [weak self] in self?.leases.paceRenewals() }
         context.nodes.onPossibleLoss = { [weak self] in self?.leases.renewAll() }
         context.nodes.onReady = { [weak self] in
             self?.tickets.nodesAreReady()

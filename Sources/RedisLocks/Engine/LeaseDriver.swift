@@ -2,6 +2,8 @@ import Reactor
 
 /// Routes events to the ``LeaseStateMachine`` of each lease, performs what it decides, and tells the holder.
 final class LeaseDriver {
+    private typealias Answer = (inout LeaseStateMachine, NodeResponse, Instant) -> [LeaseStateMachine.Action]
+
     private final class Lease {
         var machine: LeaseStateMachine
         /// The request that won the lease. A repair sends it again.
@@ -30,6 +32,7 @@ final class LeaseDriver {
     private var leases: [LockRequest.ID: Lease] = [:]
     private var onEmpty: (() -> Void)?
     private var isClosing: Bool = false
+    private var pacer: RenewalPacer = RenewalPacer()
     private var nodes: NodeGroup { context.nodes }
 
     init(_ context: EngineContext) {
@@ -59,7 +62,8 @@ final class LeaseDriver {
         let now = context.now
         let round = attempt.round
         let machine = LeaseStateMachine(
-            holder.terms, wonIn: round, tokens: tokens, deadline: deadline, origin: origin, at: now,
+            holder.terms, wonIn: round, tokens: tokens, deadline: deadline, origin: origin, process: nodes.process,
+            at: now,
             using: &context.generator)
         let lease = Lease(machine, request: attempt.request, holder: holder)
         leases[holder.id] = lease
@@ -137,9 +141,15 @@ final class LeaseDriver {
         return lease
     }
 
-    /// Finds out at once which leases the server still has.
+    func paceRenewals() { pacer.begin() }
+
+    /// Finds out at once which leases the server still has, and reclaims the others.
     func renewAll() {
-        for (_, lease) in leases.sorted(by: { $0.key < $1.key }) { drive(lease) { $0.renew(at: $1) } }
+        pacer.begin()
+        let urgent: [Lease] = leases.values.sorted {
+            ($0.machine.deadline, $0.holder.id) < ($1.machine.deadline, $1.holder.id)
+        }
+        for lease in urgent { drive(lease) { $0.renew(at: $1) } }
     }
 
     /// Marks all leases as lost. Each keeps its keys until it is released.
@@ -183,6 +193,17 @@ final class LeaseDriver {
         switch action {
         case .warn(let remaining): lease.shared.warn(remaining: remaining)
         case .renew(let renewal, let deadline): renew(lease, as: renewal, by: deadline)
+        case .reclaim(let renewal, let deadline):
+            sendRenewal(reclaim(lease, ttl: lease.request.ttl), to: 0, for: lease, by: deadline) {
+                let process: Int? = self.nodes.process
+                return $0.reclaimAnswered(
+                    renewal: renewal, with: $1, process: process, at: $2, using: &self.context.generator)
+            }
+        case .reclaimed: context.report(.reclaimed)
+        case .reclaimForRelease:
+            send(reclaim(lease, ttl: 0), to: 0, for: lease) { machine, reply, _ in
+                machine.reclaimForReleaseAnswered(with: reply)
+            }
         case .extended(let deadline, let lag, let took):
             // The holder, on another thread, may just have seen the lease expire.
             guard lease.shared.extend(to: deadline) else { return lose(lease, .expired) }
@@ -210,7 +231,9 @@ final class LeaseDriver {
         case .invalidate: lease.shared.end(.released)
         case .release(let node):
             let request = NodeRequest.release(names: terms.names, owner: owner, kind: terms.kind)
-            send(request, to: node, for: lease) { machine, reply, _ in machine.releaseAnswered(by: node, with: reply) }
+            send(request, to: node, for: lease) { [nodes] machine, reply, _ in
+                machine.releaseAnswered(by: node, with: reply, process: nodes.process)
+            }
         case .releaseInBackground(let node, let mayGrantLater):
             context.releases.release(terms, owner: owner, at: node, mayGrantLater: mayGrantLater, isAwaited: isClosing)
         case .released(.released): lease.onReleased(.released)
@@ -222,27 +245,55 @@ final class LeaseDriver {
     }
 
     private func renew(_ lease: Lease, as renewal: Int, by deadline: Instant) {
+        guard pacer.admit(lease.holder.id, deadline: deadline) else {
+            // If the lease expires before its turn, its error says what has failed the others.
+            if let absence = nodes.health.absences[0] { lease.shared.renewalFailed(nodes.reports([absence])) }
+            return lease.machine.postponeRenewal()
+        }
         let terms = lease.holder.terms
         let request = lease.request
         let extend = NodeRequest.extend(names: terms.names, owner: request.owner, ttl: request.ttl, kind: terms.kind)
         for node in nodes.quorum.nodes {
-            send(extend, to: node, for: lease, by: deadline) { [context] machine, response, now in
+            sendRenewal(extend, to: node, for: lease, by: deadline) { [context] machine, response, now in
                 // Where the clocks came apart by more than the lease allows for, its deadline has nothing to rest on.
                 let step = context.nodes.clocks.step(of: node, beyond: terms.times.drift, since: machine.lastConfirmed)
                 return machine.extendAnswered(
-                    renewal: renewal, by: node, with: response, isSteady: step == nil, at: now,
+                    renewal: renewal, by: node, with: response, isSteady: step == nil, process: context.nodes.process,
+                    at: now,
                     using: &context.generator)
             }
         }
     }
 
-    private func send(
-        _ request: NodeRequest, to node: Int, for lease: Lease, by limit: Instant? = nil,
-        answered: @escaping (inout LeaseStateMachine, NodeResponse, Instant) -> [LeaseStateMachine.Action]
+    private func reclaim(_ lease: Lease, ttl: Int64) -> NodeRequest {
+        let terms: LockTerms = lease.holder.terms
+        return .reclaim(
+            ReclaimRequest(
+                names: terms.names, owner: lease.request.owner, kind: terms.kind, token: lease.machine.token, ttl: ttl))
+    }
+
+    // MARK: Requests
+
+    private func sendRenewal(
+        _ request: NodeRequest, to node: Int, for lease: Lease, by limit: Instant, answered: @escaping Answer
     ) {
-        let deadline = context.now + nodes.timeout(at: node, lease.holder.terms.times)
-        nodes.send(request, to: node, deadline: min(deadline, limit ?? deadline)) { response in
+        pacer.sent()
+        nodes.send(request, to: node, deadline: min(deadline(at: node, for: lease), limit)) { [self] response in
+            pacer.answered(isRenewed: response == .reply(.extended))
+            drive(lease) { answered(&$0, response, $1) }
+            while let id = pacer.next() {
+                if let next = leases[id] { drive(next) { $0.resumeRenewal(at: $1) } }
+            }
+        }
+    }
+
+    private func send(_ request: NodeRequest, to node: Int, for lease: Lease, answered: @escaping Answer) {
+        nodes.send(request, to: node, deadline: deadline(at: node, for: lease)) { response in
             self.drive(lease) { answered(&$0, response, $1) }
         }
+    }
+
+    private func deadline(at node: Int, for lease: Lease) -> Instant {
+        context.now + nodes.timeout(at: node, lease.holder.terms.times)
     }
 }

@@ -120,11 +120,12 @@ final class JobRecordStore: Sendable {
     func hasLostLock(_ attempt: RunAttempt) async -> Bool {
         let requests: [NodeRequest] = [.readHolder(name, mayBeLarge: false), .readQueue(name, isTracked: false)]
         guard let answers = try? await ask(requests) else { return false }
+        let mayReturn: Bool = await client.engine.withNodes { nodes, done in done(nodes.awaitsReclaims) } ?? false
         let denials: Int = zip(answers[0].responses, answers[1].responses).count { holding, queue in
             switch holding.holding?.kind {
             case .plain(let name): name != attempt.holderName
             case .tickets: queue.queue?.holders.contains { $0.name == attempt.holderName } == false
-            case nil: holding.failure == nil
+            case nil: holding.failure == nil && !mayReturn
             }
         }
         return client.quorum.isPrevented(by: denials)

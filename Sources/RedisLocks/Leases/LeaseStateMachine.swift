@@ -1,9 +1,11 @@
 import Reactor
 
-/// One lease, from its grant until its release: renewal, repair, hand-off and loss.
+/// One lease, from its grant until its release: renewal, reclaiming, repair, hand-off and loss.
 struct LeaseStateMachine {
     enum State: Equatable {
         case held
+        /// A renewal is due, and waits for its turn.
+        case postponed
         case renewing(ExtendRound)
         /// A loss is final. The keys stay until the holder, which may still be winding down, releases the lease.
         case lost(LeaseLossReason)
@@ -17,6 +19,11 @@ struct LeaseStateMachine {
         /// Ask all nodes to extend the lease. Pass `renewal` back with their answers, which are useless after
         /// `deadline`.
         case renew(renewal: Int, deadline: Instant)
+        /// Ask a new server process to take the lease back, as part of that renewal.
+        case reclaim(renewal: Int, deadline: Instant)
+        case reclaimed
+        /// The release has found no key on a new server process. Ask whether the lease could have been reclaimed.
+        case reclaimForRelease
         /// `lag`: how late the renewal was sent, compared with its plan.
         case extended(to: Instant, lag: Duration, took: Duration)
         case renewalFailed([NodeOutcome?], times: Int)
@@ -42,6 +49,9 @@ struct LeaseStateMachine {
     /// When a majority last granted or renewed the lease.
     private(set) var lastConfirmed: Instant
 
+    /// The ``NodeGroup/process`` that has last confirmed the lease; `nil` if the lease is never reclaimed.
+    private var confirmingProcess: Int?
+
     private let terms: LockTerms
     private let quorum: Quorum
     /// The zero point of the grid on which all leases of the client renew.
@@ -57,7 +67,7 @@ struct LeaseStateMachine {
     /// A lease that `round` has just won, with a block of tokens.
     init(
         _ terms: LockTerms, wonIn round: AcquireRound, tokens: ClosedRange<Int64>, deadline: Instant, origin: Instant,
-        at now: Instant, using generator: inout some RandomNumberGenerator
+        process: Int?, at now: Instant, using generator: inout some RandomNumberGenerator
     ) {
         let outcomes = round.outcomes
         self.terms = terms
@@ -68,6 +78,7 @@ struct LeaseStateMachine {
         lastToken = tokens.upperBound
         latestDeadline = terms.times.maximumHold.map { round.sent + $0 }
         lastConfirmed = now
+        confirmingProcess = terms.ignoresPause ? nil : process
         nextRenewal = now
         planRenewal(after: round.sent, using: &generator)
         for case (let node, let outcome?) in outcomes.enumerated() where outcome != .won {
@@ -87,7 +98,7 @@ struct LeaseStateMachine {
 
     private var hasEnded: Bool {
         switch state {
-        case .held, .renewing: false
+        case .held, .postponed, .renewing: false
         case .lost, .releasing, .abandoned: true
         }
     }
@@ -134,20 +145,49 @@ struct LeaseStateMachine {
 
     // MARK: Renewal
 
-    /// Brings the next renewal forward. One that is under way has waited for the same connection.
-    mutating func renew(at now: Instant) -> [Action] {
+    /// Renews at once, unless the lease waits for its turn. A renewal that is under way begins again, because it may
+    /// have spent its time waiting for a connection.
+    mutating func renew(at now: Instant) -> [Action] { state == .postponed ? [] : resumeRenewal(at: now) }
+
+    /// Takes back the renewal that has just been asked for, until ``resumeRenewal(at:)``.
+    mutating func postponeRenewal() { state = .postponed }
+
+    mutating func resumeRenewal(at now: Instant) -> [Action] {
         guard !hasEnded else { return [] }
+        state = .held
         nextRenewal = min(nextRenewal, now)
         return timerFired(at: now)
     }
 
     /// - Parameter isSteady: whether the node's clock has kept pace with ours since ``lastConfirmed``.
     mutating func extendAnswered(
-        renewal: Int, by node: Int, with response: NodeResponse, isSteady: Bool, at now: Instant,
+        renewal: Int, by node: Int, with response: NodeResponse, isSteady: Bool, process: Int?, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> [Action] {
         if response != .reply(.notOurs) { repair.stopExpecting(node) }
         guard renewal == self.renewal, isLive(at: now) else { return [] }
+        if response == .reply(.notOurs), mayReclaim(from: process) {
+            return [.reclaim(renewal: renewal, deadline: deadline)]
+        }
+        return count(response, of: node, isSteady: isSteady, process: process, at: now, using: &generator)
+    }
+
+    mutating func reclaimAnswered(
+        renewal: Int, with response: NodeResponse, process: Int?, at now: Instant,
+        using generator: inout some RandomNumberGenerator
+    ) -> [Action] {
+        guard renewal == self.renewal, isLive(at: now) else { return [] }
+        let actions: [Action] = count(response, of: 0, isSteady: true, process: process, at: now, using: &generator)
+        return response == .reply(.extended) ? actions + [.reclaimed] : actions
+    }
+
+    /// If the process that has confirmed the lease lacks it, somebody has broken the lock.
+    private func mayReclaim(from process: Int?) -> Bool { confirmingProcess != nil && confirmingProcess != process }
+
+    private mutating func count(
+        _ response: NodeResponse, of node: Int, isSteady: Bool, process: Int?, at now: Instant,
+        using generator: inout some RandomNumberGenerator
+    ) -> [Action] {
         guard case .renewing(var round) = state else {
             // A late answer to a successful renewal may still show that the node needs a repair.
             return failures == 0 && response == .reply(.notOurs) ? beginRepair(at: [node]) : []
@@ -161,6 +201,7 @@ struct LeaseStateMachine {
             state = .held
             deadline = extended
             lastConfirmed = now
+            if confirmingProcess != nil { confirmingProcess = process }
             failures = 0
             hasWarned = false
             planRenewal(after: now, using: &generator)
@@ -271,11 +312,11 @@ struct LeaseStateMachine {
     /// - Parameter absences: why each node did not answer the last time it was asked; `nil` where it did.
     mutating func release(absences: [NodeOutcome?], at now: Instant) -> [Action] {
         switch state {
-        case .held where now < deadline, .renewing where now < deadline:
+        case .held where now < deadline, .postponed where now < deadline, .renewing where now < deadline:
             let round = ReleaseRound(quorum, names: terms.names.count, unreached: repair.unreached, absences: absences)
             state = .releasing(round)
             return actions(for: round.requests, after: [.invalidate])
-        case .held, .renewing:
+        case .held, .postponed, .renewing:
             // Report the loss last. It starts the next waiter's attempt, which must be sent after the release.
             state = .abandoned
             return releaseInBackground(at: quorum.nodes) + [.lost(expiry)]
@@ -293,11 +334,16 @@ struct LeaseStateMachine {
         return [.invalidate]
     }
 
-    mutating func releaseAnswered(by node: Int, with response: NodeResponse) -> [Action] {
+    mutating func releaseAnswered(by node: Int, with response: NodeResponse, process: Int?) -> [Action] {
         guard case .releasing(var round) = state else { return [] }
         let steps = round.answered(by: node, with: response)
         state = .releasing(round)
-        return actions(for: steps)
+        return mayReclaim(from: process) && steps == [.finish(.taken)] ? [.reclaimForRelease] : actions(for: steps)
+    }
+
+    func reclaimForReleaseAnswered(with response: NodeResponse) -> [Action] {
+        if let failure = response.failure { return [.released(.unknown([failure.outcome]))] }
+        return [.released(response == .reply(.extended) ? .released : .taken)]
     }
 
     private func actions(for steps: [ReleaseRound.Action], after first: [Action] = []) -> [Action] {

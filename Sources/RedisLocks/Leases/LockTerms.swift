@@ -7,22 +7,31 @@ package final class LockTerms: Sendable, Equatable {
     package let names: [LockName]
     package let times: LockTimes
     package let kind: LeaseKind
+    /// Whether the lock is granted during a single server's pause, because a store checks every write's token. Such a
+    /// lease is never reclaimed, since another may have had its names in the meantime.
+    let ignoresPause: Bool
 
-    package init(names: [LockName], times: LockTimes, kind: LeaseKind = .exclusive) {
+    package init(names: [LockName], times: LockTimes, kind: LeaseKind = .exclusive, ignoresPause: Bool = false) {
         self.names = names
         self.times = times
         self.kind = kind
+        self.ignoresPause = ignoresPause
     }
 
     package var nameStrings: [String] { names.map(\.string) }
 
     /// The same terms, except for what you pass.
-    package func with(names: [LockName]? = nil, times: LockTimes? = nil, kind: LeaseKind? = nil) -> LockTerms {
-        LockTerms(names: names ?? self.names, times: times ?? self.times, kind: kind ?? self.kind)
+    package func with(
+        names: [LockName]? = nil, times: LockTimes? = nil, kind: LeaseKind? = nil, ignoresPause: Bool? = nil
+    ) -> LockTerms {
+        LockTerms(
+            names: names ?? self.names, times: times ?? self.times, kind: kind ?? self.kind,
+            ignoresPause: ignoresPause ?? self.ignoresPause)
     }
 
     package static func == (left: LockTerms, right: LockTerms) -> Bool {
         left.names == right.names && left.times == right.times && left.kind == right.kind
+            && left.ignoresPause == right.ignoresPause
     }
 }
 

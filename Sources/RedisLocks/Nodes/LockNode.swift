@@ -134,8 +134,11 @@ package enum NodeEvent: Sendable, Equatable {
     case guardStatus(GuardStatus)
     /// Too few replicas have confirmed a batch of writes of this master.
     case unconfirmed(String?)
-    /// The automatic restart guard lets the node grant nothing for this long.
-    case paused(Duration)
-    /// The new connection leads to another server process, or to one that does not say which it is.
-    case mayHaveLostLeases
+    /// The automatic restart guard has found a server process pausing for the first time.
+    case paused(RestartPause)
+    /// That guard has read the boot record, which has this pause or none.
+    case pauseRead(RestartPause?)
+    /// The new connection leads to another server process, or to one that does not say which it is. This is the hash
+    /// of its ``ServerProcess/ID``.
+    case reachedProcess(Int)
 }

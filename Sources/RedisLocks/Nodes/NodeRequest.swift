@@ -2,6 +2,8 @@
 package enum NodeRequest: Sendable, Equatable {
     indirect case acquire(AcquireRequest)
     case extend(names: [LockName], owner: OwnerID, ttl: Int64, kind: LeaseKind = .exclusive)
+    /// Only for a node that has reported its process. Replies as `extend` does.
+    indirect case reclaim(ReclaimRequest)
     case release(names: [LockName], owner: OwnerID, kind: LeaseKind = .exclusive)
     /// Advances a single node's token sequence, which this name may share with others, past `top`. Uses no script.
     case raise(LockName, top: Int64)
@@ -53,6 +55,8 @@ package struct AcquireRequest: Sendable, Equatable {
     package var restartRule: RestartRule
     /// The hash of the only server process that may grant the request, if there is such a limit.
     package var checkedProcess: Int?
+    /// See ``LockTerms/ignoresPause``. This is not passed to the script.
+    var ignoresPause: Bool = false
     package var isDurable: Bool
     /// Whether the node should send a notification when the names change, if it can. This is not passed to the script.
     package var isTracked: Bool
@@ -90,6 +94,7 @@ extension AcquireRequest {
         self.init(
             names: terms.names, owner: owner, ttl: terms.times.keyLifetime.milliseconds,
             restartRule: RestartRule(quarantine: terms.times.guardTime), isDurable: isDurable, kind: terms.kind)
+        ignoresPause = terms.ignoresPause
     }
 }
 

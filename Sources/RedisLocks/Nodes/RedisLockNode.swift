@@ -107,6 +107,11 @@ final class RedisLockNode: MasterNode {
             var call = kind.primitive.extend(names, owner: owner, ttl: ttl)
             call.isAsking = isAsking
             run(call, deadline: deadline, decode: ScriptReply.extend, completion)
+        case .reclaim(let request):
+            var call: RedisScriptCall = request.kind.primitive.reclaim(request, in: keyspace)
+            // The next connection may lead to a process that has not been checked.
+            call.isBoundToConnection = true
+            run(call, deadline: deadline, decode: ScriptReply.extend, completion)
         case .release(let names, let owner, let kind):
             release(by: kind.primitive.release(names, owner: owner), isAsking: isAsking, deadline: deadline, completion)
         case .align(let names, let owner, let top):

@@ -15,6 +15,10 @@ package enum EngineEvent: Sendable {
     case clockStepped(node: String, by: Duration)
     /// A waiter was notified repeatedly but found no change, so it now checks less often.
     case toldInVain(names: [String])
+    /// A new server process has taken back a lease that it lacked.
+    case reclaimed
+    /// What is left of a node's pause or quarantine under the restart guard.
+    case pauseLeft(node: String, Duration)
     /// A lease was written again to a node that did not have it.
     case replanted(names: [String], node: String)
 }

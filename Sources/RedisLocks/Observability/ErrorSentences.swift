@@ -104,18 +104,22 @@ extension LockError {
         let names = request.terms.nameStrings
         let guardStatus: GuardStatus? = nodes.guardStatus(of: request.terms.names)
         let hasOtherGuard: Bool = guardStatus != nil || request.terms.times.guardTime != nil
-        guard let reason = guardStatus?.sentence(for: reports[0]) ?? (hasOtherGuard ? nil : pause(reports[0])) else {
+        guard
+            let reason = guardStatus?.sentence(for: reports[0])
+                ?? (hasOtherGuard ? nil : pause(reports[0], nodes.lastPause))
+        else {
             return unreachable(names, reports, waited: waited, nodes.initAdvice)
         }
         return LockError.outage("The lock \(names.quoted) was not granted: \(reason)", names: names, nodes: reports)
     }
 
     /// Explains the automatic restart guard's pause.
-    private static func pause(_ report: NodeReport) -> String? {
+    private static func pause(_ report: NodeReport, _ pause: RestartPause?) -> String? {
         guard case .quarantined(let remaining) = report.outcome else { return nil }
-        return
-            "\(report.node) is a new server process or was promoted, and may lack locks that are still held. It grants "
-            + "none for another \(remaining.inSeconds); try again then."
+        let sentence: String =
+            "\(report.node) may lack locks that are still held, so it grants no new ones for another "
+            + "\(remaining.inSeconds); try again then."
+        return pause.map { "\(sentence) \($0.explanation)" } ?? sentence
     }
 
     private static func unreachable(_ names: [String], _ reports: [NodeReport], waited: Duration, _ advice: InitAdvice)

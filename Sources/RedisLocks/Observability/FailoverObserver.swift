@@ -29,7 +29,7 @@ struct FailoverObserver {
         Gauge(label: "redis_locks_term", dimensions: dimensions).record(
             Int64(replication.term.prefix(8), radix: 16) ?? 0)
         Gauge(label: "redis_locks_replicas", dimensions: dimensions).record(replication.replicas)
-        Gauge(label: "redis_locks_pause_seconds", dimensions: dimensions).record(status.pause.seconds)
+        LockMetrics.pause(at: node, master: replication.master).record(status.pause.seconds)
 
         // A pause is read every second, but logged only when it begins and ends.
         guard before?.replication != replication || (before?.pause == .zero) != (status.pause == .zero) else { return }

@@ -14,6 +14,7 @@ final class LockMetrics: Sendable {
     let releaseUnknown = Counter(label: "redis_locks_release_unknown_total")
     let renewed = Counter(label: "redis_locks_renewals_total", dimensions: [("outcome", "renewed")])
     let renewalFailed = Counter(label: "redis_locks_renewals_total", dimensions: [("outcome", "failed")])
+    let reclaimed: Counter = Counter(label: "redis_locks_reclaimed_total")
     let toldInVain = Counter(label: "redis_locks_told_in_vain_total")
     let acquireTime = Timer(label: "redis_locks_acquire_seconds")
     let holdTime = Timer(label: "redis_locks_hold_seconds")
@@ -55,6 +56,11 @@ final class LockMetrics: Sendable {
 
     static func failedRecently(ofJob name: String) -> Gauge {
         Gauge(label: "redis_locks_job_failed_recently", dimensions: [("service", name)])
+    }
+
+    /// - Parameter master: empty unless the pause is the failover guard's.
+    static func pause(at node: String, master: String) -> Gauge {
+        Gauge(label: "redis_locks_pause_seconds", dimensions: [("node", node), ("master", master)])
     }
 
     func replanted(at node: String) -> Counter {

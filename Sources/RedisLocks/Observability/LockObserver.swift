@@ -15,23 +15,33 @@ final class LockObserver: Sendable {
     private let events: AsyncStream<EngineEvent>.Continuation
     private let reporter: Task<Void, Never>
 
-    /// Events that are kept while the log handler is slow; older ones are dropped, but losses are counted all the same.
+    /// Events that are kept while the log handler is slow; older ones are dropped, but losses and reclaims still count.
     private static let backlog = 1024
 
-    private final class DroppedLosses: Sendable {
-        private let losses = OutlinedMutex<[LeaseLossReason: Int]>([:])
+    private final class DroppedEvents: Sendable {
+        private typealias Counts = (losses: [LeaseLossReason: Int], reclaims: Int)
 
-        func add(_ reason: LeaseLossReason) { losses.withLock { $0[reason, default: 0] += 1 } }
+        private let counts: OutlinedMutex<Counts> = OutlinedMutex(([:], 0))
 
-        func take() -> [LeaseLossReason: Int] {
-            losses.withLock { losses in
-                defer { losses = [:] }
-                return losses
+        func add(_ event: EngineEvent) {
+            switch event {
+            case .leaseLost(_, let reason): counts.withLock { $0.losses[reason, default: 0] += 1 }
+            case .reclaimed: counts.withLock { $0.reclaims += 1 }
+            default: break
             }
+        }
+
+        func move(to metrics: LockMetrics) {
+            let taken: Counts = counts.withLock { counts in
+                defer { counts = ([:], 0) }
+                return counts
+            }
+            for (reason, count) in taken.losses { metrics.lost(reason).increment(by: count) }
+            if taken.reclaims > 0 { metrics.reclaimed.increment(by: taken.reclaims) }
         }
     }
 
-    private let droppedLosses = DroppedLosses()
+    private let dropped: DroppedEvents = DroppedEvents()
 
     init(logger given: Logger?) {
         serviceLogger = given ?? Logger(label: "redis-locks")
@@ -41,18 +51,18 @@ final class LockObserver: Sendable {
         events = continuation
         // The task ends when the client calls `finish()`, and holds nothing that could keep the client alive. It is
         // detached so that it does not inherit the request context or the held locks of the client's creator.
-        reporter = Task.detached { [logger, metrics, droppedLosses] in
+        reporter = Task.detached { [logger, metrics, dropped] in
             var failovers = FailoverObserver(logger: logger)
             for await event in stream {
                 if case .node(let node, let happening) = event { failovers.tell(happening, of: node) }
                 Self.tell(event, logger, metrics)
-                for (reason, count) in droppedLosses.take() { metrics.lost(reason).increment(by: count) }
+                dropped.move(to: metrics)
             }
         }
     }
 
     func post(_ event: EngineEvent) {
-        if case .dropped(.leaseLost(_, let reason)) = events.yield(event) { droppedLosses.add(reason) }
+        if case .dropped(let oldest) = events.yield(event) { dropped.add(oldest) }
     }
 
     func finish() {
@@ -161,11 +171,15 @@ final class LockObserver: Sendable {
                 metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .watchRecovered):
             logger.info("Lock node sends notifications again", metadata: ["node": "\(node)"])
-        case .node(let node, .paused(let remaining)):
+        case .node(let node, .paused(let pause)):
             logger.warning(
-                "Lock node grants no locks until earlier leases have ended: it is a new server process, or was promoted",
-                metadata: ["node": "\(node)", "remaining": "\(remaining.inSeconds)"])
-        case .node(_, .guardStatus), .node(_, .unconfirmed), .node(_, .mayHaveLostLeases): break
+                "Lock node grants no new locks for a while, because it may lack locks that are still held",
+                metadata: [
+                    "node": "\(node)", "remaining": "\(pause.remaining.inSeconds)", "reason": "\(pause.explanation)",
+                ])
+        case .pauseLeft(let node, let remaining): LockMetrics.pause(at: node, master: "").record(remaining.seconds)
+        case .reclaimed: metrics.reclaimed.increment()
+        case .node(_, .guardStatus), .node(_, .unconfirmed), .node(_, .reachedProcess), .node(_, .pauseRead): break
         case .node(let node, .movedToOtherCluster(let reason)):
             logger.warning("Lock node leads to another Cluster", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .renewed(let names, let lag, let took):
@@ -177,8 +191,10 @@ final class LockObserver: Sendable {
             // The nodes' outcomes are not counted, because those of successful renewals are not.
             metrics.renewalFailed.increment()
             // Only the first failure is a warning, because a lease near its deadline is retried many times a second.
+            // A lost connection has its own warning, which need not be repeated for each lease.
+            let isNews: Bool = times == 1 && !nodes.allSatisfy(\.outcome.isUnreachable)
             logger.log(
-                level: times == 1 ? .warning : .debug, "Lease renewal failed; trying again until the deadline",
+                level: isNews ? .warning : .debug, "Lease renewal failed; trying again until the deadline",
                 metadata: ["names": .array(names.map { .string($0) }), "nodes": .array(nodes.map { "\($0)" })])
         case .toldInVain(let names):
             metrics.toldInVain.increment()
@@ -213,4 +229,8 @@ final class LockObserver: Sendable {
                 metadata: ["names": .array(names.map { .string($0) })])
         }
     }
+}
+
+extension NodeReport.Outcome {
+    fileprivate var isUnreachable: Bool { if case .unreachable = self { true } else { false } }
 }

@@ -5,6 +5,7 @@ struct ExclusivePrimitive: LockPrimitive {
     private static let acquire = RedisScript(source: LockScripts.acquire)
     private static let extend = RedisScript(source: LockScripts.extend)
     private static let release = RedisScript(source: LockScripts.release)
+    private static let reclaim: RedisScript = RedisScript(source: LockScripts.reclaim)
     private static let align = RedisScript(source: LockScripts.align)
     private static let guardedAcquire = RedisScript(source: LockScripts.term + LockScripts.acquire)
     private static let waiting: RedisScript = RedisScript(source: LockScripts.acquireWaiting)
@@ -57,6 +58,17 @@ struct ExclusivePrimitive: LockPrimitive {
             for name in names { command.append(bytes: name.bytes) }
             command.append(bytes: owner.bytes)
             command.append(ttl)
+        }
+    }
+
+    func reclaim(_ request: ReclaimRequest, in keyspace: Keyspace) -> RedisScriptCall {
+        RedisScriptCall(Self.reclaim, keys: request.names.count * 3 + 1) { command in
+            for name in request.names { command.append(bytes: name.bytes) }
+            for key in request.names.flatMap({ Keyspace.queueKeys(of: $0)[1...2] }) { command.append(key) }
+            command.append(keyspace.bootKey)
+            command.append(bytes: request.owner.bytes)
+            command.append(request.ttl)
+            command.append(request.process)
         }
     }
 

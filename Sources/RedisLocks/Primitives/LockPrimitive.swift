@@ -16,5 +16,7 @@ protocol LockPrimitive: Sendable {
     /// - Parameter ttl: in ms.
     func extend(_ names: [LockName], owner: OwnerID, ttl: Int64) -> RedisScriptCall
 
+    func reclaim(_ request: ReclaimRequest, in keyspace: Keyspace) -> RedisScriptCall
+
     func release(_ names: [LockName], owner: OwnerID) -> RedisScriptCall
 }

@@ -16,14 +16,23 @@ struct TicketPrimitive: LockPrimitive {
             for key in Keyspace.queueKeys(of: names[0]) { command.append(key) }
             request.appendTokenKeys(of: names, in: server.keyspace, on: facts, to: &command)
             append(ticket.mayWait ? "take" : "try", request.owner, ttl: request.ttl, to: &command)
-            for number in [ticket.weight, ticket.limit, ticket.number] { command.append(number) }
-            for text in [ticket.channel, ticket.role.rawValue, ticket.metadata] { command.append(text) }
+            appendTicket(to: &command)
             request.appendArguments(lanesOf: names, on: facts, to: &command)
         }
     }
 
     func extend(_ names: [LockName], owner: OwnerID, ttl: Int64) -> RedisScriptCall {
         call("renew", names[0], owner, ttl: ttl)
+    }
+
+    func reclaim(_ request: ReclaimRequest, in keyspace: Keyspace) -> RedisScriptCall {
+        RedisScriptCall(Self.queue, keys: 5) { command in
+            for key in Keyspace.queueKeys(of: request.names[0]) + [keyspace.bootKey] { command.append(key) }
+            append("reclaim", request.owner, ttl: request.ttl, to: &command)
+            appendTicket(to: &command)
+            command.append(request.token)
+            command.append(request.process)
+        }
     }
 
     func release(_ names: [LockName], owner: OwnerID) -> RedisScriptCall {
@@ -39,6 +48,11 @@ struct TicketPrimitive: LockPrimitive {
             for key in Keyspace.queueKeys(of: name) { command.append(key) }
             append(operation, owner, ttl: ttl, to: &command)
         }
+    }
+
+    private func appendTicket(to command: inout RedisCommand) {
+        for number in [ticket.weight, ticket.limit, ticket.number] { command.append(number) }
+        for text in [ticket.channel, ticket.role.rawValue, ticket.metadata] { command.append(text) }
     }
 
     private func append(_ operation: String, _ owner: OwnerID, ttl: Int64, to command: inout RedisCommand) {

@@ -34,11 +34,18 @@ final class NodeGroup {
     private(set) var health: NodeHealth
     private(set) var clocks: ClockMonitor
     var onReady: () -> Void = {}
+    /// Both are called only for a single server under the automatic restart guard.
+    var onDisconnect: () -> Void = {}
     var onPossibleLoss: () -> Void = {}
+    /// Identifies that server's present process; `nil` for other nodes.
+    private(set) var process: Int?
+    /// That server's latest pause, which may be over.
+    private(set) var lastPause: RestartPause?
 
     private let timers: any TimerScheduler
     private let connectTimeout: Duration
     private let report: @Sendable (EngineEvent) -> Void
+    private let pauses: PauseMonitor
     private var watchers: Set<Watcher> = []
 
     init(
@@ -56,10 +63,29 @@ final class NodeGroup {
         clocks = ClockMonitor(
             quorum, maximumSkew: configuration.maximumClockSkew, driftFactor: configuration.driftFactor,
             memory: configuration.maximumTTL * (1 + configuration.driftFactor), origin: timers.now)
-        for node in nodes {
+        let tell: (Int, Duration) -> Void = { [labels] in report(.pauseLeft(node: labels[$0], $1)) }
+        pauses = PauseMonitor(timers: timers, report: runtime.measuresLatency ? tell : nil)
+        for (index, node) in nodes.enumerated() {
             node.onEvent = { [weak self, label = node.label] event in
-                if event == .mayHaveLostLeases { self?.onPossibleLoss() } else { report(.node(label, event)) }
+                self?.observe(event, of: index)
+                if event.isForObserver { report(.node(label, event)) }
             }
+        }
+    }
+
+    /// Whether a lock that the server lacks may still have a holder, who has yet to reclaim it.
+    var awaitsReclaims: Bool { process != nil && pauses.isPausing(0) }
+
+    private func observe(_ event: NodeEvent, of node: Int) {
+        switch event {
+        case .reachedProcess(let process):
+            self.process = process
+            onPossibleLoss()
+        case .pauseRead(let pause):
+            lastPause = pause ?? lastPause
+            pauses.note(pause?.remaining ?? .zero, at: node)
+        case .disconnected, .refused: if process != nil { onDisconnect() }
+        default: break
         }
     }
 
@@ -83,9 +109,12 @@ final class NodeGroup {
             case .acquire, .extend, .ping: true
             default: false
             }
+        let mayMeetQuarantine: Bool =
+            if case .acquire(let acquire) = request { acquire.restartRule != .off } else { false }
         nodes[node].send(adapted(request, to: nodes[node]), deadline: deadline) { response, reading in
             if tellsOfVoting { self.health.answered(by: node, with: response, at: self.timers.now) }
             if let reading { self.observe(reading, of: node) }
+            if mayMeetQuarantine { self.observeQuarantine(in: response, of: node) }
             completion(response)
         }
     }
@@ -100,6 +129,14 @@ final class NodeGroup {
             request.isDurable = node.isDurable
             return .propose(request, for: names)
         default: return request
+        }
+    }
+
+    private func observeQuarantine(in response: NodeResponse, of node: Int) {
+        switch response.acquireOutcome {
+        case .quarantined(let remaining): pauses.note(remaining, at: node)
+        case .won, .heldByOther: pauses.note(.zero, at: node)
+        default: break
         }
     }
 
@@ -196,6 +233,7 @@ final class NodeGroup {
     /// Lets requests that were sent finish until `deadline`.
     func close(deadline: Instant, completion: @escaping () -> Void) {
         state = .closed
+        pauses.close()
         var open = nodes.count
         for node in nodes {
             node.onChange = nil
@@ -255,4 +293,13 @@ final class NodeGroup {
 
     /// Writes the node's pending requests now, instead of at the end of the reactor's iteration.
     func hurry(_ node: Int) { nodes[node].hurry() }
+}
+
+extension NodeEvent {
+    fileprivate var isForObserver: Bool {
+        switch self {
+        case .reachedProcess, .pauseRead: false
+        default: true
+        }
+    }
 }

@@ -30,6 +30,8 @@ package struct BootRecord: Sendable, Equatable {
         package let expected: String
         package let state: String
         package let pauseEnd: Int64
+        /// The process has granted no lock before this time. A pause that is written earlier lets holders reclaim.
+        package let firstGrant: Int64
     }
 
     var process: ServerProcess.ID
@@ -52,13 +54,19 @@ package struct BootRecord: Sendable, Equatable {
     }
 
     func change(from reading: Reading) -> Change {
-        let ids: [String] = [process.runID, process.promotion.isEmpty ? "-" : process.promotion, origin.rawValue]
+        let ids: [String] = [process.text, origin.rawValue]
         // The end is repeated here, so that comparing this one field detects every change.
         let times: [Int64] = [contact, pauseStart, coveredLifetime, pauseEnd, opens]
         let numbers: [Int64] = times + lifetimes.entries.flatMap { [$0.length, $0.until] }
         return Change(
             expected: reading.state, state: (ids + numbers.map { "\($0)" }).joined(separator: " "),
-            pauseEnd: pauseEnd)
+            pauseEnd: pauseEnd, firstGrant: firstGrant(replacing: BootRecord(reading)))
+    }
+
+    /// Every client writes the record before its first lock, and then waits for `opens`.
+    private func firstGrant(replacing stored: BootRecord?) -> Int64 {
+        guard let stored, !process.succeeds(stored.process) else { return .max }
+        return stored.origin == .new ? stored.opens : 0
     }
 
     /// Rejects numbers that could overflow in calculations.

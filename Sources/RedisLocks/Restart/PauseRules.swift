@@ -102,10 +102,23 @@ package struct PauseRules: Sendable {
         let remembered: Int64 = encounter.former?.lifetimes.current(at: now).longest ?? 0
         record.coveredLifetime = max(record.coveredLifetime, usualLifetime, remembered)
         record.origin = .changed
+        let latest: Int64 = min(record.pauseStart, max(record.contact, lastResponse)) + Self.longestPause
+        record.pauseEnd = max(record.pauseEnd, min(endOfCoveredLeases(record), latest))
+        return record
+    }
+
+    private func endOfCoveredLeases(_ record: BootRecord) -> Int64 {
         let length: Duration =
             .milliseconds(record.coveredLifetime) * (1 + driftFactor) + RedisLocks.Configuration.guardBeyondLeases
-        let latest: Int64 = min(record.pauseStart, max(record.contact, lastResponse)) + Self.longestPause
-        record.pauseEnd = max(record.pauseEnd, min(record.pauseStart + length.milliseconds, latest))
-        return record
+        return record.pauseStart + length.milliseconds
+    }
+
+    /// `nil` if the record has no pause now.
+    func pause(of record: BootRecord, at now: Int64) -> RestartPause? {
+        guard let remaining = record.remainingPause(at: now) else { return nil }
+        let isInherited: Bool = record.pauseEnd > endOfCoveredLeases(record) + Self.tolerance
+        return RestartPause(
+            remaining: .milliseconds(remaining), isPromoted: !record.process.promotion.isEmpty,
+            coveredLifetime: isInherited ? nil : .milliseconds(record.coveredLifetime))
     }
 }

@@ -114,6 +114,10 @@ struct ProcessCheckStateMachine {
 
     func remainingPause(at now: Instant) -> Int64? { view?.record.remainingPause(at: serverTime(of: now)) }
 
+    func pause(at now: Instant) -> RestartPause? {
+        view.flatMap { rules.pause(of: $0.record, at: serverTime(of: now)) }
+    }
+
     /// Whether the server still lacks a pause that this client has decided on.
     func hasUnsharedPause(at now: Instant) -> Bool { isBehind && remainingPause(at: now) != nil }
 

@@ -39,7 +39,7 @@ final class RedisRestartableServer: RestartableServer, WatchedPrimary {
             }
             return
         }
-        let arguments: [String] = change.map { [$0.expected, $0.state, "\($0.pauseEnd)"] } ?? []
+        let arguments: [String] = change.map { [$0.expected, $0.state, "\($0.pauseEnd)", "\($0.firstGrant)"] } ?? []
         let call = RedisScriptCall(Self.recordScript, keys: [key], arguments: arguments)
         node.connection.evaluate(call, deadline: deadline) { [self] result in
             completion(reply(result).flatMap { Self.reading($0.array?.first, $0.array?.last) })

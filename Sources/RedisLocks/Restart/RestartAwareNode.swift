@@ -2,7 +2,7 @@ import Hiredis
 import Reactor
 
 /// A single server under the automatic restart guard. It grants no lock for a while if there is evidence that a restart
-/// or a promotion may have lost leases.
+/// or a promotion may have lost leases, and lets their holders reclaim them in that time.
 package final class RestartAwareNode: MasterNode {
     /// What an acquire needs from the record. It is kept for a moment, because working it out costs 3 % of a lock.
     private struct Permit {
@@ -12,6 +12,9 @@ package final class RestartAwareNode: MasterNode {
         let lifetime: Int64
         let end: Instant
     }
+
+    /// A smaller difference between the server's pause and ours may be due to a slow response. In ms.
+    private static let pauseTolerance: Int64 = 500
 
     package var onEvent: ((NodeEvent) -> Void)?
 
@@ -38,10 +41,7 @@ package final class RestartAwareNode: MasterNode {
         leasesEnd = timers.now
         check = ProcessCheck(server, rules: rules, timers: timers, timeout: configuration.connectTimeout)
         replicas = primary.map { ReplicaWatch($0, fixedTimers: configuration.fixedTimers, timers: timers) }
-        check.onView = { [weak self] in
-            self?.permit = nil
-            self?.reportPause(self?.remainingPause)
-        }
+        check.onView = { [weak self] in self?.viewChanged() }
         node.onEvent = { [weak self] in self?.observe($0) }
         server.isUrgent = { [weak self] in self.map { $0.timers.now < $0.leasesEnd } ?? false }
     }
@@ -54,6 +54,7 @@ package final class RestartAwareNode: MasterNode {
         switch request {
         case .acquire(let request): acquire(request, deadline: deadline, completion)
         case .extend(_, _, let lifetime, _): extend(request, by: lifetime, deadline: deadline, completion)
+        case .reclaim(let request): reclaim(request, deadline: deadline, completion)
         case .ping: ping(deadline: deadline, completion)
         case .occurrence, .lastRun, .lastAttempt: send(forJob: request, deadline: deadline, completion)
         case .inspect: inspect(request, deadline: deadline, completion)
@@ -70,13 +71,16 @@ package final class RestartAwareNode: MasterNode {
         guard let permit = permit(for: request.ttl) else { return deferAcquire(until: deadline, completion) }
         var request: AcquireRequest = request
         request.checkedProcess = permit.process
-        request.restartRule = permit.rule
+        request.restartRule = request.ignoresPause ? .off : permit.rule
         node.send(.acquire(request), deadline: deadline) { [self, lifetime = request.ttl] response, reading in
             switch response {
             case .reply(.granted): leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime))
             case .reply(.quarantined) where permit.process != server.process?.id.hashValue:
                 return deferAcquire(until: deadline, completion)
-            case .reply(.quarantined(let remaining)): reportPause(remaining)
+            case .reply(.quarantined(let remaining)) where abs(remaining - (remainingPause ?? 0)) > Self.pauseTolerance:
+                // Another client has started or lengthened the pause, and the caller's error should say why.
+                check.handle(.refreshWanted)
+                return check.wait(until: deadline) { _ in completion(response, reading) }
             default: break
             }
             completion(response, reading)
@@ -104,6 +108,34 @@ package final class RestartAwareNode: MasterNode {
         _ request: NodeRequest, by lifetime: Int64, deadline: Instant, _ completion: @escaping Completion
     ) {
         check.handle(.leasing(lifetime: lifetime))
+        send(request, keepingFor: lifetime, deadline: deadline, completion)
+    }
+
+    /// Waits until the server has this client's pause, without which it would refuse.
+    private func reclaim(_ request: ReclaimRequest, deadline: Instant, _ completion: @escaping Completion) {
+        let send: () -> Void = { [self] in
+            var request: ReclaimRequest = request
+            request.process = view?.record.process.text ?? ""
+            self.send(.reclaim(request), keepingFor: request.ttl, deadline: deadline) { response, reading in
+                // A user who may not read the record cannot reclaim anything.
+                completion(response.failure?.effect == .permanent ? .reply(.notOurs) : response, reading)
+            }
+        }
+        if check.isReady, view?.isStored == true { return send() }
+        afterCheck(deadline: deadline, completion) { [self] in
+            guard let obstacle = obstacleToReclaim else { return send() }
+            completion(.failure(NodeFailure(.notApplied, obstacle)), nil)
+        }
+    }
+
+    private var obstacleToReclaim: NodeOutcome? {
+        guard check.isReady else { return .timedOut }
+        return check.machine.hasUnsharedPause(at: timers.now) ? .refused("has not stored its pause yet") : nil
+    }
+
+    private func send(
+        _ request: NodeRequest, keepingFor lifetime: Int64, deadline: Instant, _ completion: @escaping Completion
+    ) {
         node.send(request, deadline: deadline) { [self] response, reading in
             if response == .reply(.extended) { leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime)) }
             completion(response, reading)
@@ -117,10 +149,15 @@ package final class RestartAwareNode: MasterNode {
         return (1...PauseRules.delay).contains(left) ? left : 0
     }
 
-    private func reportPause(_ remaining: Int64?) {
-        guard let remaining, reportedPause != view?.process else { return }
+    private func viewChanged() {
+        permit = nil
+        // A test bed reports no first connection.
+        if lastProcess == nil { reportProcess() }
+        let pause: RestartPause? = check.machine.pause(at: timers.now)
+        onEvent?(.pauseRead(pause))
+        guard let pause, reportedPause != view?.process else { return }
         reportedPause = view?.process
-        onEvent?(.paused(.milliseconds(remaining)))
+        onEvent?(.paused(pause))
     }
 
     // MARK: Other requests
@@ -190,12 +227,15 @@ package final class RestartAwareNode: MasterNode {
     }
 
     private func connected() {
-        let process: ServerProcess.ID? = server.process?.id
-        let mayBeNew: Bool = process != lastProcess ?? view?.process || process?.runID == ""
-        lastProcess = process
         check.connected()
         replicas?.start()
-        if mayBeNew { onEvent?(.mayHaveLostLeases) }
+        reportProcess()
+    }
+
+    private func reportProcess() {
+        guard let process = server.process?.id, process != lastProcess || process.runID.isEmpty else { return }
+        lastProcess = process
+        onEvent?(.reachedProcess(process.hashValue))
     }
 
     package func writeBack(deadline: Instant, completion: @escaping () -> Void) {

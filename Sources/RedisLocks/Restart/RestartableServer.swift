@@ -42,6 +42,9 @@ package struct ServerProcess: Sendable, Equatable {
             self.promotion = promotion
         }
 
+        /// The id as the boot record has it.
+        package var text: String { "\(runID) \(promotion.isEmpty ? "-" : promotion)" }
+
         /// Whether a restart or a promotion lies in between. A server that merely forgets its promotion is the same.
         func succeeds(_ former: ID) -> Bool {
             runID != former.runID || !promotion.isEmpty && promotion != former.promotion

@@ -1,14 +1,20 @@
 -- BOOT RECORD: reads the automatic restart guard's fields, after replacing them if nobody else has done so.
 --
 -- KEYS  1 the boot record
--- ARGV  none to read only; or 1 the state that the client has read ('' for none), 2 the new state, 3 the end of the pause (server ms)
+-- ARGV  none to read only; or 1 the state that the client has read ('' for none), 2 the new state, 3 the end of the pause,
+--       4 the time before which the server process has granted no lock (both in server ms)
 -- Reply {{state, end of the pause}, TIME}
 --
 -- Why it is safe: the state includes the end of the pause, so a client never overwrites a pause that it has not seen.
+-- luacheck: read globals may_reclaim
 local fields = redis.call('HMGET', KEYS[1], 'state', 'pause_end')
 local time = redis.call('TIME')
 if ARGV[1] == (fields[1] or '') then
+  local now, process = time[1] * 1000 + time[2] / 1000, string.match(ARGV[2], '^%S+ %S+')
+  -- The window opens with a pause that comes before all grants, and moves with that pause's end.
+  local has_window = now < math.min(ARGV[3] + 0, ARGV[4] + 0) or may_reclaim(KEYS[1], process, now)
   redis.call('HSET', KEYS[1], 'state', ARGV[2], 'pause_end', ARGV[3])
+  if has_window then redis.call('HSET', KEYS[1], 'reclaim', process .. ' ' .. ARGV[3]) end
   fields = {ARGV[2], ARGV[3]}
 end
 return {fields, time}

@@ -1,12 +1,15 @@
 -- QUEUE: one operation on the tickets of a name. ACQUIRE stands before it as the function `acquire`, for tokens and the restart guard.
 --
--- KEYS  1 the name (the gate), 2 the tickets, 3 their order, 4 their expiries; for take and try 5, 6 those of a nameless ACQUIRE
+-- KEYS  1 the name (the gate), 2 the tickets, 3 their order, 4 their expiries; for take and try 5, 6 those of a nameless ACQUIRE;
+--       for reclaim 5 the boot record
 -- ARGV  1 the operation, 2 owner, 3 attempt, 4 ttl ms; for take and try 5 weight, 6 limit, 7 number (0: the next one),
---       8 the channel that wakes the owner, or '', 9 role (plain, explicit or candidate), 10 metadata, 11 ... those of ACQUIRE
+--       8 the channel that wakes the owner, or '', 9 role (plain, explicit or candidate), 10 metadata, 11 ... those of ACQUIRE;
+--       for reclaim 5 ... 10 the same, 11 the holder's token, 12 the server process
 --   take   joins the queue or stays in it, and gets a token if it is admitted
 --   try    the same, but leaves no ticket that waits
 --   renew  as EXTEND
 --   leave  as RELEASE
+--   reclaim  as RECLAIM
 --   yield  gives an admission back and keeps the place: for one of several nodes, when the others did not agree
 -- Reply to take and try: as ACQUIRE; {-3, '', 0, server us} if the queue is full; or, if the ticket is not admitted,
 --       {3, number, ms until something expires (0: ask again at once), position, whether a plain lock has the name,
@@ -15,7 +18,7 @@
 --
 -- Why it is safe: a ticket is admitted only while the gate keeps plain locks out, and only if all admitted weights stay within the
 -- smallest of their limits. A ticket ignores attempts older than its last, so a late yield cannot take back a later vote.
--- luacheck: read globals acquire
+-- luacheck: read globals acquire may_reclaim
 local BATCH, MOST_WAITING = 100, 10000
 -- Admitted tickets are sorted before all numbers, by their limits.
 local ADMITTED = -2 ^ 32
@@ -23,10 +26,12 @@ local ADMITTED = -2 ^ 32
 local gate, tickets, order, expiries = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local operation, owner, attempt, role = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[9]
 local asks = operation == 'take' or operation == 'try'
+local reclaims = operation == 'reclaim'
 local time = redis.call('TIME')
 local us = time[1] * 1000000 + time[2]
 local now = math.floor(us / 1000)
-local refusal = asks and {0, '', -1, us} or operation == 'renew' and {0, us} or 0
+local refusal = asks and {0, '', -1, us} or (operation == 'renew' or reclaims) and {0, us} or 0
+if reclaims and not may_reclaim(KEYS[5], ARGV[12], now) then return refusal end
 
 local function digits(number) return string.format('%.0f', number) end
 
@@ -58,7 +63,7 @@ local queue = redis.call('EXISTS', tickets, order, expiries) == 3 and read('queu
 local mine = queue and read(owner)
 if mine and mine.attempt > attempt then return refusal end
 -- Plain locks join only the tickets of explicit modes, so that the queue ends with those.
-if not mine and (not asks or role == 'plain' and not (queue and queue.explicit > 0)) then return refusal end
+if not mine and not reclaims and (not asks or role == 'plain' and not (queue and queue.explicit > 0)) then return refusal end
 
 -- These change nothing. A server that is out of memory judges a script by its first write, and so refuses only new tickets. And a user
 -- who may run just the plain lock's commands fails here, and not halfway.
@@ -75,7 +80,8 @@ if not queue then
   redis.call('ZADD', expiries, '+inf', '')
 end
 
-local steps = 0
+-- A holder does not come back for what a batch has left, so all that has ended must go at once.
+local steps = reclaims and -math.huge or 0
 local function may_step()
   steps = steps + 1
   return steps <= BATCH
@@ -107,13 +113,16 @@ while queue.count > 0 do
   drop(id)
 end
 
+local function has_room(weight, limit)
+  if queue.admitted > 0 then limit = math.min(limit, select(2, member(order, 0)) - ADMITTED) end
+  return queue.weight + weight <= limit
+end
+
 local function admit()
-  while not pause and not is_shut_out and queue.admitted < queue.count do
+  while not pause and not reclaims and not is_shut_out and queue.admitted < queue.count do
     local id = member(order, queue.admitted)
     local ticket = id == owner and mine or read(id)
-    local limit = ticket.limit
-    if queue.admitted > 0 then limit = math.min(limit, select(2, member(order, 0)) - ADMITTED) end
-    if queue.weight + ticket.weight > limit or not may_step() then return end
+    if not has_room(ticket.weight, ticket.limit) or not may_step() then return end
     if id ~= owner and ticket.channel ~= '' and redis.pcall('PUBLISH', ticket.channel, ticket.yielded and '' or id) == 0 then
       drop(id)                                               -- nobody listens: its process has ended
     elseif ticket.yielded then
@@ -138,6 +147,32 @@ local function join()
   if pause and mine.admitted and not mine.token then set_admitted(mine, -1) end
   if not mine.admitted then redis.call('ZADD', order, mine.number, owner) end
   redis.call('ZADD', expiries, digits(now + ARGV[4]), owner)
+end
+
+-- A release or a renewal during the pause may have admitted waiters. Without a token they hold nothing, and go back to their places.
+local function revoke_admissions()
+  for _, id in ipairs(redis.call('ZRANGE', order, 0, queue.admitted - 1)) do
+    local ticket = read(id)
+    if not ticket.token then
+      set_admitted(ticket, -1)
+      redis.call('ZADD', order, ticket.number, id)
+      write(id, ticket)
+    end
+  end
+end
+
+local function reclaim()
+  local weight, limit = tonumber(ARGV[5]), tonumber(ARGV[6])
+  if mine then drop(owner) end
+  if not has_room(weight, limit) then revoke_admissions() end
+  if is_shut_out or not has_room(weight, limit) then return refusal end
+  if ARGV[4] ~= '0' then
+    join()
+    set_admitted(mine, 1)
+    mine.token = ARGV[11]
+    redis.call('ZADD', order, digits(ADMITTED + limit), owner)
+  end
+  return {1, us}
 end
 
 local function place()
@@ -171,6 +206,8 @@ if operation == 'take' and not mine and role ~= 'plain' and queue.count - queue.
   reply = {-3, '', 0, us}
 elseif asks then
   join()
+elseif reclaims then
+  reply = reclaim()
 elseif operation == 'renew' and holds then
   redis.call('ZADD', expiries, digits(now + ARGV[4]), owner)
   reply, mine.proposed = {1, us}, nil

@@ -73,8 +73,7 @@ extension FaultPlan.Entry {
     fileprivate func fits(_ request: NodeRequest) -> Bool {
         guard kinds.contains(request.kind) else { return false }
         guard let owner else { return true }
-        if case .extend(_, owner, _, _) = request { return true }
-        return false
+        return request.kind == .extend && request.owner == owner
     }
 }
 
@@ -83,6 +82,7 @@ extension NodeRequest {
         switch self {
         case .acquire: .acquire
         case .extend: .extend
+        case .reclaim(let request): request.ttl > 0 ? .extend : .release
         case .release: .release
         case .inspect, .look, .readQueue, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt, .account, .scan:
             .inspect
@@ -106,7 +106,7 @@ extension NodeRequest {
     /// Whether the reply includes the server's time.
     package var tellsTime: Bool {
         switch self {
-        case .acquire, .extend, .ping, .propose: true
+        case .acquire, .extend, .reclaim, .ping, .propose: true
         default: false
         }
     }
@@ -122,6 +122,7 @@ extension NodeRequest {
     var owner: OwnerID? {
         switch self {
         case .acquire(let request): request.owner
+        case .reclaim(let request): request.owner
         case .extend(_, let owner, _, _), .release(_, let owner, _): owner
         default: nil
         }
@@ -130,6 +131,7 @@ extension NodeRequest {
     package var names: [LockName] {
         switch self {
         case .acquire(let request): request.names
+        case .reclaim(let request): request.names
         case .extend(let names, _, _, _), .release(let names, _, _), .propose(_, let names): names
         case .inspect(let name, _), .look(let name), .breakLock(let name), .raise(let name, _): [name]
         case .readOwner(let name), .account(let name, _, _): [name]

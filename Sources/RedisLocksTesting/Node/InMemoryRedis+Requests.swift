@@ -31,6 +31,8 @@ extension InMemoryRedis {
             .reply(try QueueScript(names[0], owner, ticket, on: self, at: now).renew(ttl: ttl, on: &self))
         case .release(let names, let owner, .ticket(let ticket)):
             .reply(try QueueScript(names[0], owner, ticket, on: self, at: now).release(on: &self))
+        case .reclaim(let request):
+            .reply(try reclaim(request, at: now) ? .extended : .notOurs)
         case .readQueue(let name, _):
             .reply(
                 .queue(

@@ -13,6 +13,11 @@ extension InMemoryRedis {
         let key: [UInt8] = Array(keyspace.bootKey.utf8)
         do {
             if let change, try bootField(Boot.state, at: now) == change.expected {
+                let process: String = change.state.split(separator: " ").prefix(2).joined(separator: " ")
+                let isOpen: Bool = try mayReclaim(from: process, at: now)
+                if isOpen || now.milliseconds < min(change.pauseEnd, change.firstGrant) {
+                    try setField(Boot.reclaim, of: key, to: Array("\(process) \(change.pauseEnd)".utf8), at: now)
+                }
                 try setField(Boot.state, of: key, to: Array(change.state.utf8), at: now)
                 try setField(Boot.pauseEnd, of: key, to: Array("\(change.pauseEnd)".utf8), at: now)
             }
@@ -23,6 +28,37 @@ extension InMemoryRedis {
         } catch {
             return .failure(NodeFailure(.permanent, .refused(error.line)))
         }
+    }
+
+    /// RECLAIM WINDOW.
+    private func mayReclaim(from process: String, at now: WallTime) throws(ScriptError) -> Bool {
+        let window: String = try bootField(Boot.reclaim, at: now)
+        guard window.hasPrefix("\(process) "), let end = Int64(window.dropFirst(process.count + 1)) else {
+            return false
+        }
+        return now.milliseconds < min(end, Int64(try bootField(Boot.pauseEnd, at: now)) ?? 0)
+    }
+
+    /// RECLAIM, or that operation of QUEUE.
+    mutating func reclaim(_ request: ReclaimRequest, at now: WallTime) throws(ScriptError) -> Bool {
+        guard try mayReclaim(from: request.process, at: now) else { return false }
+        if let ticket = request.kind.ticket {
+            return try QueueScript(request.names[0], request.owner, ticket, on: self, at: now).reclaim(
+                request, on: &self)
+        }
+        for name in request.names where try hasOtherHolder(name, than: request.owner, at: now) { return false }
+        guard request.ttl > 0 else {
+            _ = release(names: request.names, owner: request.owner, at: now)
+            return true
+        }
+        for name in request.names { set(name.bytes, request.owner.bytes, expiringIn: request.ttl, at: now) }
+        return true
+    }
+
+    private func hasOtherHolder(_ name: LockName, than owner: OwnerID, at now: WallTime) throws(ScriptError) -> Bool {
+        guard let holder = try get(name.bytes, at: now), holder != owner.bytes else { return false }
+        guard let queue = queue(of: name, at: now), queue.gate == holder else { return true }
+        return queue.admitted.contains { $0.token != nil }
     }
 
     /// The part of ACQUIRE for a pause. Returns the rest of it in ms.

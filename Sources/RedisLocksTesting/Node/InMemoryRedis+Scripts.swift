@@ -215,6 +215,7 @@ enum Boot {
     static let kept = Array("kept".utf8)
     static let state = Array("state".utf8)
     static let pauseEnd = Array("pause_end".utf8)
+    static let reclaim: [UInt8] = Array("reclaim".utf8)
 }
 
 /// The number conversions of Lua 5.1.

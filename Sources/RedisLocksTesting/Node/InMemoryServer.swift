@@ -119,8 +119,9 @@ public final class InMemoryServer: Sendable {
 
     /// Simulates a restart without persistence, in which the server loses all locks and fencing tokens.
     ///
-    /// The server's connections break, and it gets a new `run_id`. As in production, its clients then get no lock until
-    /// all earlier leases must have ended, which takes about 12 s on the test bed's clock.
+    /// The server's connections break, and it gets a new `run_id`. As in production, its clients then get no new lock
+    /// until all earlier leases must have ended, which takes about 12 s on the test bed's clock. On a single server,
+    /// holders keep their locks.
     public func forgetEverything() {
         restart { state in
             // A real restart takes long enough for the clock to pass the tokens that the server has issued. No time

@@ -80,6 +80,24 @@ struct QueueScript {
         return holds ? .extended : .notOurs
     }
 
+    consuming func reclaim(_ request: ReclaimRequest, on redis: inout InMemoryRedis) -> Bool {
+        guard queue[owner] == nil || isCurrent else { return false }
+        steps = .min
+        dropEnded()
+        queue[owner] = nil
+        if !queue.hasRoom(for: ticket) {
+            for waiter in queue.admitted where waiter.token == nil { queue[waiter.owner]?.isAdmitted = false }
+        }
+        let isReclaimed: Bool = !isShutOut && queue.hasRoom(for: ticket)
+        if isReclaimed, request.ttl > 0 {
+            join(ttl: request.ttl)
+            queue[owner]?.isAdmitted = true
+            queue[owner]?.token = request.token
+        }
+        save(to: &redis)
+        return isReclaimed
+    }
+
     /// Leaves, or yields.
     consuming func release(on redis: inout InMemoryRedis) -> NodeReply {
         guard isCurrent else { return .released(0) }

@@ -4,6 +4,7 @@ import InMemoryTracing
 import Instrumentation
 import Logging
 import MetricsTestKit
+import RedisLocksTesting
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -51,6 +52,30 @@ struct ObservabilityTests {
             }
             #expect(ObservabilityTests.count(metrics, "redis_locks_released_total") == 2)
             #expect(try metrics.expectTimer("redis_locks_hold_seconds").values.count == 2)
+        }
+    }
+
+    /// Runs in its own process, because all test beds have the same addresses.
+    @Test("Reclaims are counted, and a pause or a quarantine is counted down to zero")
+    func pauses() async {
+        await #expect(processExitsWith: .success) {
+            let metrics = TestMetrics()
+            MetricsSystem.bootstrap(metrics)
+            var configuration = RedisLocks.Configuration()
+            configuration.maximumTTL = configuration.ttl
+            for nodes in [1, 3] {
+                try await LockTestBed.with(nodes: nodes, configuration: configuration) { bed in
+                    let lease = try await bed.locks.acquire("kept")
+                    bed.nodes[nodes - 1].forgetEverything()
+                    await bed.advance(by: .seconds(20))
+                    try await lease.release()
+                }
+                let dimensions = [("node", "memory://\(nodes - 1)"), ("master", "")]
+                let values = { (try? metrics.expectGauge("redis_locks_pause_seconds", dimensions).values) ?? [] }
+                try await waitUntil("the background task has recorded the end") { values().last == 0 }
+                #expect(values().map { Int($0) } == (0...12).reversed() + [0])
+                #expect(ObservabilityTests.count(metrics, "redis_locks_reclaimed_total") == 1)
+            }
         }
     }
 

@@ -35,6 +35,18 @@ struct StoredFormatTests {
         }
     }
 
+    @Test("The boot record names the server process from which holders may reclaim, and until when")
+    func reclaimWindow() async throws {
+        try await withClient { server, locks in
+            try await locks.connect()
+            try server.restartEmpty()
+            #expect(try await locks.attempt("a").attempt == .paused)
+            let runID = try #require(try server.info("server")["run_id"])
+            let end = try server.command("HGET", "redis-locks:boot", "pause_end")
+            #expect(try server.command("HGET", "redis-locks:boot", "reclaim") == "\(runID) - \(end)")
+        }
+    }
+
     @Test(
         "The keys of a name keep their layout under a prefix",
         arguments: [

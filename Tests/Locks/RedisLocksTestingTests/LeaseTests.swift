@@ -158,13 +158,13 @@ struct LeaseTests {
         }
     }
 
-    @Test("If the server loses its data, the lease is lost and the next token is still greater")
+    @Test("If the server loses its data, the next token is still greater")
     func forgotten() async throws {
         try await LockTestBed.with { bed in
             let lease = try await bed.locks.acquire("job")
             bed.nodes[0].forgetEverything()
             await bed.advance(by: .seconds(4))
-            #expect(await lease.lost() == .taken)
+            try await lease.release()
             let next = try await bed.advanceUntilDone { try await bed.locks.acquire("job") }
             #expect(next.fencingToken > lease.fencingToken)
             try await next.release()

@@ -65,6 +65,20 @@ struct RestartPauseTests {
         }
     }
 
+    @Test("The error says what was seen, which ttl has set the length, and what avoids the pause")
+    func message() async throws {
+        try await LockTestBed.with { bed in
+            try await bed.locks.acquire("a", ttl: .seconds(30)).release()
+            bed.nodes[0].forgetEverything()
+            await bed.settle()
+            let error = await #expect(throws: LockError.self) { try await bed.makeClient().acquire("a", wait: .zero) }
+            for part in ["for another 32.3 s", "`run_id` differs", "ttl in use, which is 30 s", "`appendfsync always`"]
+            {
+                #expect(error?.message.contains(part) == true, "\(error?.message ?? "")")
+            }
+        }
+    }
+
     @Test("A durable server pauses only if it has lost its record")
     func durable() async throws {
         try await LockTestBed.with { bed in
@@ -100,12 +114,13 @@ struct RestartPauseTests {
     }
 
     @Test(
-        "A job whose time falls into a pause runs afterwards, and one that the crash has interrupted does not run again"
+        "A job whose time falls into a pause runs afterwards, and one that has lost its lock in the crash does not run again"
     )
     func jobs() async throws {
         try await LockTestBed.with { bed in
             _ = try? await bed.locks.runOnce("job", occurrence: 1, ttl: .seconds(60)) { lease in
                 bed.nodes[0].forgetEverything()
+                bed.hold("job", for: .seconds(1))
                 _ = await lease.lost()
             }
             let other = try bed.makeClient()

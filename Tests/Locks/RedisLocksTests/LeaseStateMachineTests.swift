@@ -142,7 +142,8 @@ struct LeaseStateMachineTests {
         var round = AcquireRound(Quorum(of: 3), times: terms.times, start: start)
         for node in 0..<2 { _ = round.answered(by: node, with: won, at: start) }
         var machine = LeaseStateMachine(
-            terms, wonIn: round, tokens: 2...3, deadline: at(9898), origin: start, at: start, using: &generator)
+            terms, wonIn: round, tokens: 2...3, deadline: at(9898), origin: start, process: nil, at: start,
+            using: &generator)
         var (now, actions) = (start, [Action]())
         for event in events {
             switch event {
@@ -152,13 +153,15 @@ struct LeaseStateMachineTests {
             case .shutdown: actions = machine.lose(.shutdown)
             case .extend(let node, let response, let renewal, let isSteady):
                 actions = machine.extendAnswered(
-                    renewal: renewal, by: node, with: response, isSteady: isSteady, at: now, using: &generator)
+                    renewal: renewal, by: node, with: response, isSteady: isSteady, process: nil, at: now,
+                    using: &generator)
             case .repair(let node, let response):
                 actions = machine.repairAnswered(by: node, with: response, at: now, using: &generator)
             case .lateAcquire(let node, let response):
                 actions = machine.acquireAnswered(
                     by: node, with: response, wasRepeated: false, at: now, using: &generator)
-            case .released(let node): actions = machine.releaseAnswered(by: node, with: .reply(.released(1)))
+            case .released(let node):
+                actions = machine.releaseAnswered(by: node, with: .reply(.released(1)), process: nil)
             }
         }
         return (machine, actions)

@@ -25,6 +25,8 @@ package struct Violation: Error, Sendable, Hashable, CustomStringConvertible {
         case lostInVain
         /// A holder learned of a loss long after a majority of the nodes had denied its lease.
         case lossToldLate
+        /// A holder has got its lock back from a new server process, although it had no right to it.
+        case reclaimedWrongly
         /// A client has not written back the record of a job's run.
         case forgottenRun
         /// Nodes still have the key after a confirmed release.

@@ -44,6 +44,10 @@ extension Mutant {
         case .noRenewalAfterRestart: [.lossToldLate]
         case .jobsNotRestored: [.forgottenRun]
         case .durabilityIgnored: [.stuck]
+        case .expiredLeaseReclaimed, .revivedPauseReclaims, .brokenLockReclaimed, .reclaimIgnoresOwner,
+            .reclaimIgnoresWeights:
+            [.reclaimedWrongly]
+        case .reclaimBeforeCheck, .releaseNotReclaimed: [.lostInVain]
         case .streamsNotRaised: [.invertedTokens]
         case .askingForgotten: [.lostInVain]
         case .ownLimitOnly, .semaphoreUnderRedlock: [.overCapacity]
@@ -91,6 +95,11 @@ extension Mutant {
         case .promotionWithoutRecordIgnored, .durableDespitePromotion, .noTimeToMove: .promotedReplica
         case .replicasNotWatched: .oldPrimaryStays
         case .secondPromotionIgnored: .switchBack
+        case .expiredLeaseReclaimed: .expiredHolder
+        case .revivedPauseReclaims: .lateHolder
+        case .brokenLockReclaimed: .brokenAfterReclaim
+        case .reclaimIgnoresOwner, .reclaimIgnoresWeights: .twoClaimants
+        case .reclaimBeforeCheck, .releaseNotReclaimed: .reclaimAfterRestart
         case .streamsNotRaised, .askingForgotten: .movingSlots
         case .oneNameRenewsAll: .shardFailover
         default: nil

@@ -195,6 +195,23 @@ package enum Mutant: String, CaseIterable, Sendable {
     /// A process that keeps its `run_id` does not pause after a promotion.
     case secondPromotionIgnored
 
+    // MARK: Reclaiming
+
+    /// A lease that has expired by the client's clock is reclaimed.
+    case expiredLeaseReclaimed
+    /// A pause lets holders reclaim although the process has granted locks before it.
+    case revivedPauseReclaims
+    /// A lease is reclaimed from the process that has last confirmed it.
+    case brokenLockReclaimed
+    /// A plain lock is reclaimed although another owner has it.
+    case reclaimIgnoresOwner
+    /// A ticket is reclaimed although its weight does not fit.
+    case reclaimIgnoresWeights
+    /// A holder tries to reclaim before the server has the pause.
+    case reclaimBeforeCheck
+    /// A release that finds no key on a new process reports a loss.
+    case releaseNotReclaimed
+
     // MARK: Cluster
 
     /// A lease over several hash tags gets the greatest token, and leaves the other streams behind.

@@ -32,6 +32,7 @@ extension NodeRequest {
     var queuedTicket: LockTicket? {
         switch self {
         case .acquire(let request): request.kind.ticket
+        case .reclaim(let request): request.kind.ticket
         case .extend(_, _, _, let kind), .release(_, _, let kind): kind.ticket
         default: nil
         }

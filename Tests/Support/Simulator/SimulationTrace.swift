@@ -39,6 +39,7 @@ extension NodeRequest {
             "ACQUIRE \(list(request.names)) by \(request.owner.summary), ttl \(request.ttl), block \(request.block), top "
                 + "\(request.top), guard \(request.restartRule.argument)\(request.isDurable ? ", durable" : "")"
         case .extend(let names, let owner, let ttl, _): "EXTEND \(list(names)) by \(owner.summary), ttl \(ttl)"
+        case .reclaim(let request): "RECLAIM \(list(request.names)) by \(request.owner.summary), ttl \(request.ttl)"
         case .release(let names, let owner, _): "RELEASE \(list(names)) by \(owner.summary)"
         default: "\(self)"
         }

@@ -19,6 +19,11 @@ package enum ShopUser {
         }
     }
 
+    /// The user as an entry of ``RedisTestServer/Options/users``, which outlasts a restart.
+    package static func entry() throws -> String {
+        try rule(in: "operating/redis.md").dropFirst(2).joined(separator: " ")
+    }
+
     private static func rule(in page: String) throws -> [String] {
         let root = #filePath.split(separator: "/").dropLast(4).joined(separator: "/")
         let lines = try readText("/\(root)/docs/\(page)").split(separator: "\n")

@@ -24,6 +24,14 @@ struct QueueCaller {
     /// The message that the server publishes when it admits this caller.
     var wakeUp: String { "\(request.kind.ticket?.channel ?? "") \(request.owner.bytes.text)" }
 
+    /// - Parameter isReleased: whether the request only finds out if it could reclaim.
+    func reclaim(from process: String, isReleased: Bool = false) -> NodeRequest {
+        .reclaim(
+            ReclaimRequest(
+                names: request.names, owner: request.owner, kind: request.kind, token: 7,
+                ttl: isReleased ? 0 : request.ttl, process: process))
+    }
+
     func with(_ change: (inout LockTicket) -> Void) -> QueueCaller {
         guard var ticket = request.kind.ticket else { return self }
         var caller = self

@@ -1,7 +1,8 @@
 #if os(Linux)
     import RedisLocks
-    import RedisLocksTesting
     import TestSupport
+
+    @testable import RedisLocksTesting
 
     /// Runs every step on a real server and on the in-memory model, and throws at the first difference.
     final class QueueComparison {
@@ -19,9 +20,12 @@
             model = InMemoryRedis(runID: Array(server.runID.utf8))
         }
 
-        func run(seed: UInt64, after crowd: QueueStepGenerator.Crowd? = nil, steps: Int) throws {
+        func run(seed: UInt64, after crowd: QueueStepGenerator.Crowd? = nil, steps: Int, hasReclaims: Bool = false)
+            throws
+        {
             try reset()
             var generator = QueueStepGenerator(seed: seed, mode: mode, name: name)
+            generator.hasReclaims = hasReclaims
             let opening = crowd.map { generator.steps(for: $0, now: server.now) } ?? []
             for number in 0..<opening.count + steps {
                 let step = number < opening.count ? opening[number] : generator.next(now: server.now)
@@ -57,6 +61,12 @@
                 try server.redis.command("SET", key, "foreign")
                 model.set(Array(key.utf8), to: InMemoryRedis.Entry(.string(Array("foreign".utf8))))
             case .process(let runID): (server.runID, model.runID) = (runID, Array(runID.utf8))
+            case .window(let length):
+                let (key, end) = (Keyspace.unprefixed.bootKey, server.now.milliseconds + length)
+                for (field, value) in ["pause_end": "\(end)", "reclaim": "\(QueueStepGenerator.process) \(end)"] {
+                    try server.redis.command("HSET", key, field, value)
+                    try model.setField(Array(field.utf8), of: Array(key.utf8), to: Array(value.utf8), at: server.now)
+                }
             case .flush:
                 try server.redis.command("FLUSHALL")
                 model.flush()
@@ -92,6 +102,7 @@
             case .acquire(let request): request.kind.ticket.map { $0.mayWait ? "take" : "try" } ?? "plain"
             case .extend(_, _, _, .ticket): "renew"
             case .release(_, _, .ticket(let ticket)): ticket.yields ? "yield" : "leave"
+            case .reclaim(let request): request.kind == .exclusive ? "plain reclaim" : "reclaim"
             case .readQueue: "read"
             case .occurrence: "occurrence"
             default: "plain"

@@ -34,6 +34,21 @@
             #expect(seen.contains("take passed") == (mode == .lanes))
         }
 
+        @Test("Reclaims among random steps give the same replies and keys on both servers")
+        func reclaims() async throws {
+            let seen = try await QueueServer.with { server in
+                let comparison = try QueueComparison(server, mode: .sequence)
+                try comparison.run(seed: 1, steps: 1500, hasReclaims: true)
+                try comparison.run(seed: 2, after: .expired, steps: 100, hasReclaims: true)
+                let seen = comparison.seen
+                try comparison.run(seed: TestSeed.value, steps: 500, hasReclaims: true)
+                return seen
+            }
+            for kind in ["reclaim", "plain reclaim"] {
+                #expect(seen.isSuperset(of: ["\(kind) extended", "\(kind) notOurs"]))
+            }
+        }
+
         @Test(
             "The in-memory and real servers defer the same work if more than a batch of tickets is admitted, dead, expired or broken",
             arguments: ConformanceGenerator.Mode.allCases)

@@ -102,10 +102,19 @@
                 return try run(kind.primitive.extend(names, owner: owner, ttl: ttl), ScriptReply.extend)
             case .release(let names, let owner, let kind):
                 return try run(kind.primitive.release(names, owner: owner), ScriptReply.release)
+            case .reclaim(let request):
+                return try run(request.kind.primitive.reclaim(request, in: .unprefixed), ScriptReply.extend)
             case .readQueue(let name, _): return try run(TicketPrimitive.read(name), ScriptReply.queue)
             case .occurrence(let occurrence): return try run(occurrence.call, ScriptReply.occurrence)
             default: throw TestSupportError("\(request) is no script.")
             }
+        }
+
+        func write(_ change: BootRecord.Change) throws {
+            let arguments = [change.expected, change.state, "\(change.pauseEnd)", "\(change.firstGrant)"]
+            let call = RedisScriptCall(
+                RedisRestartableServer.recordScript, keys: [Keyspace.unprefixed.bootKey], arguments: arguments)
+            _ = try run(call) { _ in .pong }
         }
 
         private func run(_ call: RedisScriptCall, _ decode: (RedisValue) -> NodeReply?) throws -> NodeResponse {

@@ -14,6 +14,8 @@ enum QueueStep {
     /// The server has restarted with its data.
     case process(runID: String)
     case flush
+    /// The boot record lets the holders reclaim from ``QueueStepGenerator/process`` for this many ms.
+    case window(Int64)
 }
 
 /// Generates random steps that conflict often: one name, few owners, and ttls that often end in the same millisecond.
@@ -27,7 +29,9 @@ struct QueueStepGenerator {
         LockTicket(weight: 2, limit: 5), LockTicket(weight: 999_999_999, limit: 1_000_000_000),
     ]
     private static let channels = ["one", "two"]
+    static let process = "new -"
 
+    var hasReclaims = false
     private var random: SeededGenerator
     private let mode: ConformanceGenerator.Mode
     private let name: LockName
@@ -47,7 +51,10 @@ struct QueueStepGenerator {
         let caller = callers[index].with { if random.chance(15) { $0.attempt += pick([-1, 1]) } }
         let tokens = mode == .lanes ? Keyspace.unprefixed.lanesKey : Keyspace.unprefixed.sequenceKey
         let record = Keyspace.occurrenceKey(of: name)
-        return switch Int.random(in: 0..<1000, using: &random) {
+        return switch Int.random(in: (hasReclaims ? -150 : 0)..<1000, using: &random) {
+        case ..<(-130): .window(pick([1, 30]))
+        case ..<0:
+            .request(caller.reclaim(from: random.chance(90) ? Self.process : "old -", isReleased: random.chance(20)))
         case ..<300: .request(nextAttempt(of: index, now: now).take)
         case ..<345: .request(nextAttempt(of: index, now: now).tryOnce)
         case ..<360: .request(dressed(caller.with { $0.attempt -= 1 }, now: now).tryOnce)

@@ -16,7 +16,7 @@ struct PromotionTests {
         }
     }
 
-    @Test("A holder leaves an old primary that stays up, and the new one pauses")
+    @Test("A holder leaves an old primary that stays up, and takes its lock to the new one, which pauses")
     func oldPrimaryStays() async throws {
         try await withPair { _, replica, address in
             try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
@@ -25,8 +25,10 @@ struct PromotionTests {
                 let lease = try await locks.acquire("a")
                 address.lead(to: replica.port)
                 #expect(try await stranger(at: address.url) == .paused)
-                #expect(await lease.lost() == .taken)
-                #expect(try await locks.attempt("a").attempt == .paused)
+                try await waitUntil("the lock is reclaimed") { try replica.command("EXISTS", "a") == "1" }
+                let error = await #expect(throws: LockError.self) { try await locks.acquire("b", wait: .zero) }
+                #expect(error?.message.contains("Its `master_replid2` shows") == true)
+                try await lease.release()
             }
         }
     }

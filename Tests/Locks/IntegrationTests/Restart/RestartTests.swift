@@ -31,26 +31,29 @@ struct RestartTests {
         }
     }
 
-    @Test("After an empty restart, the holder loses its lease, and all clients and modes pause")
+    @Test("After an empty restart, all clients and modes pause, and the log says so once")
     func emptyRestart() async throws {
         let handler = InMemoryLogHandler()
         try await withLocks(logger: Logger(label: "test") { _ in handler }) { server, locks in
             let lease = try await locks.acquire("a")
+            let events = lease.events
             try server.restartEmpty()
-            #expect(await lease.lost() == .taken)
+            #expect(await isRenewed(events))
             #expect(try await locks.attempt("b").attempt == .paused)
             #expect(try await stranger(at: server.url) == .paused)
             for mode in [LockMode.fair, .shared] {
                 let error = await #expect(throws: LockError.self) {
                     try await locks.acquire("c", as: mode, wait: .zero)
                 }
-                #expect(error?.message.contains("is a new server process or was promoted") == true)
+                #expect(error?.message.contains("Its `run_id` differs") == true)
                 #expect(try #require(error?.remainingPause) <= .milliseconds(62_600))
             }
             #expect(try await locks.status(of: "b").nodes[0].quarantine != nil)
             try await waitUntil("the pause is logged") { handler.entries.contains { $0.isOfPause } }
+            try await lease.release()
         }
         #expect(handler.entries.count { $0.isOfPause } == 1)
+        #expect(!handler.entries.contains { $0.message.description.hasPrefix("Lease") && $0.level > .debug })
     }
 
     @Test("A snapshot with the record makes new clients pause, but a client that takes no locks does not write it")
@@ -135,7 +138,7 @@ struct RestartTests {
         }
     }
 
-    @Test("The records of a run that a crash interrupts are written back before the process exits")
+    @Test("The records of a run are written back after a crash, and the run records its end")
     func job() async throws {
         try await RedisTestServer.with { server in
             let read = {
@@ -143,14 +146,17 @@ struct RestartTests {
             }
             var before: [String] = []
             try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
-                _ = try? await locks.runOnce("job", occurrence: 5) { lease in
+                _ = try await locks.runOnce("job", occurrence: 5) { lease in
                     before = try read()
+                    let events = lease.events
                     try server.restartEmpty()
-                    _ = await lease.lost()
+                    #expect(await isRenewed(events))
+                    try await locks.connect()
+                    #expect(try read() == before)
                 }
             }
             #expect(before[0].hasPrefix("5 ") && before[1].contains("unfinished"))
-            #expect(try read() == before)
+            #expect(try read()[0] == before[0] && read()[1].contains("succeeded"))
         }
     }
 
@@ -192,5 +198,7 @@ func stranger(at url: String, _ configuration: RedisLocks.Configuration = .patie
 }
 
 extension InMemoryLogHandler.Entry {
-    fileprivate var isOfPause: Bool { level == .warning && message.description.hasPrefix("Lock node grants no locks") }
+    fileprivate var isOfPause: Bool {
+        level == .warning && message.description.hasPrefix("Lock node grants no new locks")
+    }
 }

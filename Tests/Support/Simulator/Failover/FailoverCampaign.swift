@@ -57,7 +57,7 @@ package struct FailoverCampaign: Sendable {
         let world = FailoverSimulation(scenario, seed: seed, isGuarded: isGuarded, on: reactor, isTraced: isTraced)
         defer { world.dismantle() }
         if scenario.isDefaultSetUp { RestartScript(world).play(scenario) } else { FaultScript(world).play(scenario) }
-        world.finish()
+        world.finish(checksExclusion: scenario.keepsExclusion)
         let operations = world.log.history.operations
         totals.schedules += 1
         totals.events += world.loop.eventCount

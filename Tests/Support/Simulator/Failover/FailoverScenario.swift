@@ -1,4 +1,4 @@
-/// The faults that a schedule applies to a replica group or a Cluster. All are within the guards' assumptions.
+/// The faults that a schedule applies to a replica group or a Cluster. Most are within the guards' assumptions.
 ///
 /// Random faults rarely find a bug that needs five faults in a certain order, so most scenarios are scripted in
 /// `FaultScript`.
@@ -55,10 +55,32 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
     /// A second failover leads back to the first server.
     case switchBack
 
+    // MARK: Reclaiming, in `RestartScript+Reclaims`
+
+    /// The server restarts with an old snapshot or none, and holders in all modes keep their locks.
+    case reclaimAfterRestart
+    /// The same after the promotion of a replica that lags.
+    case reclaimAfterPromotion
+    /// A holder comes back after its lease has expired.
+    case expiredHolder
+    /// A holder comes back after the new process has granted its lock to a stranger, and starts the pause only then.
+    case lateHolder
+    /// A lock is broken after it was reclaimed.
+    case brokenAfterReclaim
+    /// A lock is broken just before the crash, so that its holder and a successor both try to reclaim it.
+    case twoClaimants
+
     /// The scenarios that lead to two holders if the guard is off.
-    package static let harmful = allCases.filter { $0 != .movingSlots && $0 != .durableRestart }
+    package static let harmful = allCases.filter {
+        $0 != .movingSlots && $0 != .durableRestart && !reclaiming.contains($0)
+    }
+    static let reclaiming: Set<FailoverScenario> = [
+        .reclaimAfterRestart, .reclaimAfterPromotion, .expiredHolder, .lateHolder, .brokenAfterReclaim, .twoClaimants,
+    ]
 
     var isDefaultSetUp: Bool { replicas == [0] || replicas == [1] }
+    /// Whether the guards' assumptions hold. Otherwise only the script's own checks and the tokens count.
+    var keepsExclusion: Bool { self != .lateHolder && self != .twoClaimants }
     var isCluster: Bool { self == .movingSlots || self == .shardFailover }
 
     /// The possible numbers of replicas per master.
@@ -68,7 +90,8 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
         case .lateMajority: [2, 4]
         case .minorityOfWitnesses: [4]
         case .emptyRestart, .snapshotRestart, .durableRestart: [0]
-        case .switchedAddress, .promotedReplica, .oldPrimaryStays, .switchBack: [1]
+        case .reclaimAfterRestart, .expiredHolder, .lateHolder, .brokenAfterReclaim, .twoClaimants: [0]
+        case .switchedAddress, .promotedReplica, .oldPrimaryStays, .switchBack, .reclaimAfterPromotion: [1]
         default: [2]
         }
     }

@@ -25,7 +25,7 @@ final class FailoverSimulation {
     private let terms: LockTerms
     private let longTerms: LockTerms
     private(set) var clients: [FailoverClient] = []
-    private var tasks: [FailoverTask] = []
+    private(set) var tasks: [FailoverTask] = []
 
     init(_ scenario: FailoverScenario, seed: UInt64, isGuarded: Bool, on reactor: Reactor, isTraced: Bool) {
         let loop = EventLoop(seed: seed, isTraced: isTraced)
@@ -84,7 +84,7 @@ final class FailoverSimulation {
     func report(_ violation: Violation) { violations.append(violation) }
 
     /// Ends all faults. Every task must then get a result, and a task that waits long enough must get all names.
-    func finish() {
+    func finish(checksExclusion: Bool) {
         loop.log("all faults end")
         network.heal()
         for group in groups { group.heal() }
@@ -100,7 +100,7 @@ final class FailoverSimulation {
         if let last = tasks.last?.operation, log.history.operations[last].token == nil {
             report(Violation(.stuck, "Without faults, the lock cannot be had.", operations: [last]))
         }
-        violations += log.history.check(inside: true)
+        violations += log.history.check(inside: checksExclusion)
     }
 
     func dismantle() {

@@ -41,6 +41,8 @@ final class FailoverTask: @unchecked Sendable {
     private var held: (grant: Grant, timer: Int32)?
 
     private var loop: EventLoop { host.loop }
+    /// Whether it has a lease that is valid by its own clock.
+    var isHolding: Bool { held?.grant.state.status(at: host.now) == .held }
 
     init(_ label: String, on host: ClientHost, _ engine: LockEngine, terms: LockTerms, habit: Habit, log: Log) {
         self.label = label

@@ -239,6 +239,10 @@ final class ReplicatingServer {
                 healthyReplicas: healthy))
     }
 
+    func isHeld(_ name: LockName) -> Bool { data.tags[0].entry(name.bytes, at: wall) != nil }
+
+    func breakLock(_ name: LockName) { write { _ = $0.tags[0].delete(name.bytes, at: wall) } }
+
     func hasRun(of job: LockName) -> Bool {
         data.tags[0].entry(Array(Keyspace.occurrenceKey(of: job).utf8), at: wall) != nil
     }

@@ -6,15 +6,15 @@ import RedisLocks
 /// The holder is mostly cut off when the server fails, so that it relies on its lease to the end. What protects it is
 /// the record, or a witness that holds another name.
 struct RestartScript {
-    private let world: FailoverSimulation
-    private let group: ReplicaGroup
-    private let old: ReplicatingServer
+    let world: FailoverSimulation
+    let group: ReplicaGroup
+    let old: ReplicatingServer
     /// The same server if there is only one.
-    private let other: ReplicatingServer
+    let other: ReplicatingServer
 
-    private static let prize: LockName = Dataset.names[0]
-    private static let ttl: Int64 = FailoverSimulation.ttl
-    private static let pause: Int64 = FailoverSimulation.pause
+    static let prize: LockName = Dataset.names[0]
+    static let ttl: Int64 = FailoverSimulation.ttl
+    static let pause: Int64 = FailoverSimulation.pause
 
     init(_ world: FailoverSimulation) {
         self.world = world
@@ -32,6 +32,11 @@ struct RestartScript {
         case .promotedReplica: promotedReplica()
         case .oldPrimaryStays: oldPrimaryStays()
         case .switchBack: switchBack()
+        case .reclaimAfterRestart, .reclaimAfterPromotion: keptLeases()
+        case .expiredHolder: expiredHolder()
+        case .lateHolder: lateHolder()
+        case .brokenAfterReclaim: brokenAfterReclaim()
+        case .twoClaimants: twoClaimants()
         default: preconditionFailure("\(scenario) is not a scenario of the default set-up.")
         }
         world.loop.run(for: Self.pause * 2)
@@ -55,7 +60,7 @@ struct RestartScript {
         if isStrangerFirst { contend() }
         world.loop.run(for: .ms(150))
         if !isStrangerFirst { contend() }
-        if world.log.history.operations[witnessed].ended == nil {
+        if world.log.history.operations[witnessed].ended == nil, !old.isHeld(Dataset.names[1]) {
             world.report(Violation(.lossToldLate, "A holder has not noticed the restart.", operations: [witnessed]))
         }
         if !old.hasRun(of: Dataset.names[3]) { world.report(Violation(.forgottenRun, "A job's record stays lost.")) }
@@ -144,15 +149,15 @@ struct RestartScript {
     // MARK: Steps
 
     /// Long enough for a few round trips.
-    private func step() { wait(.ms(25), .ms(60)) }
+    func step() { wait(.ms(25), .ms(60)) }
 
-    private func wait(_ shortest: Int64, _ longest: Int64) {
+    func wait(_ shortest: Int64, _ longest: Int64) {
         world.loop.run(for: world.loop.random.between(shortest, longest))
     }
 
     /// - Parameter isLong: whether the call names a ttl that is longer than anybody's default.
     @discardableResult
-    private func hold(_ name: LockName, isLong: Bool = false, waiting: Int64 = ttl) -> FailoverClient {
+    func hold(_ name: LockName, isLong: Bool = false, waiting: Int64 = ttl) -> FailoverClient {
         let hold: Int64 = Self.pause * 4
         var habit = FailoverTask.Habit(names: [[name]], wait: waiting...waiting, hold: hold...hold, repeats: false)
         habit.isLong = isLong
@@ -165,7 +170,7 @@ struct RestartScript {
         world.addClient([.init(names: [[Self.prize]], wait: 0...Int64.ms(100), hold: 0...Self.ttl / 2)])
     }
 
-    private func cutOff(_ client: FailoverClient) {
+    func cutOff(_ client: FailoverClient) {
         for server in group.servers { world.network.cut(client.host.host, server.host) }
     }
 
@@ -175,7 +180,7 @@ struct RestartScript {
         old.start(fromSnapshot: true)
     }
 
-    private func promote(_ server: ReplicatingServer) {
+    func promote(_ server: ReplicatingServer) {
         group.promote(server)
         group.announce()
     }

@@ -1,0 +1,20 @@
+/// A single server's pause, as its boot record describes it.
+package struct RestartPause: Sendable, Equatable {
+    let remaining: Duration
+    let isPromoted: Bool
+    /// The lifetime of a lease that has set the length; `nil` if the pause of an earlier server process goes on.
+    let coveredLifetime: Duration?
+
+    /// What the clients have seen, why the pause is this long, and what avoids it.
+    var explanation: String {
+        let evidence: String =
+            isPromoted
+            ? "Its `master_replid2` shows that it has taken over from another master."
+            : "Its `run_id` differs from the one that its clients have seen before."
+        let length: String =
+            coveredLifetime.map {
+                "The pause has to outlast the longest ttl in use, which is \($0.inSeconds) including `expiryGrace`."
+            } ?? "The pause of the server process before it has not ended yet."
+        return "\(evidence) \(length) With `appendfsync always`, Redis needs no pause after a restart."
+    }
+}

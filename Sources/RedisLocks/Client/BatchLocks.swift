@@ -1,6 +1,8 @@
 import Reactor
 
 /// Locks sets of names for callers that batch their work, and whose sets overlap in constantly changing ways.
+///
+/// The caller's store must refuse stale tokens, because these locks ignore a single server's pause.
 package final class BatchLocks: Sendable {
     package static let maximumNames: Int = 128
 
@@ -117,6 +119,7 @@ package final class BatchLocks: Sendable {
     {
         var request: LockRequest = try client.request(
             names, ttl: ttl, wait: .upTo(wait), hasBody: hasBody, maximumNames: Self.maximumNames)
+        request.terms = request.terms.with(ignoresPause: true)
         request.claimPolicy = policy
         return LeaseScope(
             client: client, request: request, mode: .confirmed, granted: try await client.acquire(request))

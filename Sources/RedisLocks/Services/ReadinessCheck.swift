@@ -15,6 +15,12 @@ extension RedisLocks {
     public func checkReady(name: String = "ready", timeout: Duration = .seconds(2)) async throws(LockError) {
         try await ReadinessCheck(client: client, name: name, timeout: Wait.upTo(timeout).budget).run()
     }
+
+    /// Takes and releases a lock as the strategy `locked` does, which ignores a single server's pause.
+    @_spi(ReservationService)
+    public func checkLockedStrategy(name: String, ttl: Duration, wait: Wait) async throws {
+        try await BatchLocks(self, ttl: ttl).withLock([name], wait: wait, waitsForBlocked: true) { _ in }
+    }
 }
 
 private struct ReadinessCheck {

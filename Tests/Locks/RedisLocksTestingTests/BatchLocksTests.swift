@@ -109,4 +109,34 @@ struct BatchLocksTests {
             await #expect(throws: LockError.self) { try await bed.locks.acquire(names) }
         }
     }
+
+    @Test("A lock that ignores the pause is never handed to an ordinary waiter")
+    func handOff() async throws {
+        try await LockTestBed.with { bed in
+            let batchLocks = BatchLocks(bed.locks, ttl: .seconds(10))
+            try await bed.locks.connect()
+            bed.nodes[0].forgetEverything()
+            // The second of two consecutive leases has spare tokens.
+            let first = try #require(await batchLocks.takeTurn("x", wait: .zero))
+            async let second = batchLocks.takeTurn("x", wait: .seconds(1))
+            await bed.settle()
+            let waiter = Task(executorPreference: bed.executor) {
+                await code { try await bed.locks.acquire("x", wait: .seconds(1)) }
+            }
+            await bed.settle()
+            try await first.release()
+            try await #require(await second).release()
+            let refusal = try await bed.advanceUntilDone { await waiter.value }
+            #expect(refusal == .quorumUnreachable)
+        }
+    }
+
+    @Test("A lock that ignores the pause is not reclaimed")
+    func exempt() async throws {
+        try await LockTestBed.with { bed in
+            let lease = try #require(await BatchLocks(bed.locks, ttl: .seconds(10)).takeTurn("x", wait: .zero))
+            bed.nodes[0].forgetEverything()
+            #expect(await lease.lost() == .taken)
+        }
+    }
 }

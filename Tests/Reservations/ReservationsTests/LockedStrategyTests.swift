@@ -30,6 +30,23 @@ struct LockedStrategyTests {
         }
     }
 
+    @Test(
+        "A claim gets its lock and a greater token while the server pauses after a restart", arguments: [false, true])
+    func pause(keepsData: Bool) async throws {
+        try await LockTestBed.with { bed in
+            let store = InMemoryReservationStore()
+            try await store.stockShirts(2)
+            _ = try await claim(bed, in: store)
+            if keepsData { bed.nodes[0].restart() } else { bed.nodes[0].forgetEverything() }
+            let start = bed.now
+            let result = try await claim(bed, in: store, by: "bob")
+            #expect(try result.outcome.get().reservation != nil && !result.fellBack && result.staleFences == 0)
+            #expect(bed.now - start < .seconds(5))
+            let error = await #expect(throws: LockError.self) { try await bed.locks.acquire("other", wait: .zero) }
+            #expect(error?.remainingPause != nil)
+        }
+    }
+
     @Test("An unknown bucket gets no lock, so that made-up names cannot fill Redis with counters")
     func unknownBucket() async throws {
         try await LockTestBed.with { bed in

@@ -1,7 +1,7 @@
 import Foundation
 import HTTPTypes
 import Hummingbird
-import RedisLocks
+@_spi(ReservationService) import RedisLocks
 import Reservations
 
 /// The routes for monitoring and tools.
@@ -14,7 +14,7 @@ struct SystemRoutes {
         // Each process locks its own name. The name has the service's prefix, because its Redis user may be allowed no other.
         let name: String = "\(shop.settings.prefix)/ready/\(UUID())"
         lockProbe = SharedReading(maximumReads: 1) {
-            try await shop.locks.withLock(name, ttl: shop.settings.lockTTL, wait: .seconds(1)) { _ in }
+            try await shop.locks.checkLockedStrategy(name: name, ttl: shop.settings.lockTTL, wait: .seconds(1))
         }
     }
 

@@ -117,7 +117,7 @@ final class WaiterDriver {
     }
 
     private func errorWithoutAsking(_ request: LockRequest) -> LockError {
-        let heads: [WaitDiagnosis.Progress] = request.terms.names.compactMap(queue.first).compactMap { id in
+        let heads: [WaitDiagnosis.Progress] = queue.chain(before: request.terms.names).compactMap { id in
             waiters[id].map { ($0.machine.diagnosis, $0.attempt?.round.firstSent) } ?? tickets.progress(of: id)
         }
         return WaitDiagnosis.error(for: request, behind: heads, nodes: nodes, at: context.now)

@@ -49,6 +49,19 @@ struct WaitQueue {
         lines[name]?.ids.first
     }
 
+    /// Those who are first for these names, then those who are first for their other names, and so on.
+    func chain(before names: [LockName]) -> [ID] {
+        var open: Deque<LockName> = Deque(names)
+        var seen: Set<ID> = []
+        var chain: [ID] = []
+        while let name = open.popFirst() {
+            guard let id = first(for: name), seen.insert(id).inserted else { continue }
+            chain.append(id)
+            open += members[id] ?? []
+        }
+        return chain
+    }
+
     /// Adds a waiter, which keeps the names in `held` while it waits. Returns whether it is up at once.
     mutating func join(_ id: ID, names: [LockName], holding held: [LockName] = []) -> Bool {
         let dependents = dependents(onHolderOf: held)

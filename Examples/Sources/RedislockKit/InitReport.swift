@@ -39,13 +39,13 @@ struct InitReport {
 
         var text: String {
             switch outcome {
-            case .initialized: "\(label): initialized; it votes from now on"
+            case .initialized: "\(label): initialized; it grants locks from now on"
             case .holdsTokens(let key):
                 "\(label): not changed; a node of the set holds fencing tokens (\(key)), so this one may have forgotten locks"
             case .hasWaiters(let key, let pause):
                 "\(label): not changed; clients are already waiting for a lock (\(key))"
                     + (pause.map { ", and the pause lasts another \($0.forPeople)" } ?? "")
-            case .skipped: "\(label): not changed; not every node could be asked whether it has voted"
+            case .skipped: "\(label): not changed; not every node could be asked whether it has granted a lock"
             case .refused(let reason): "\(label): refused: \(reason)"
             case .failed(let reason): "\(label): failed: \(reason)"
             }
@@ -61,7 +61,8 @@ struct InitReport {
         for node in nodes {
             switch node.outcome {
             case .holdsTokens:
-                return "; wait until a restarted node votes again by itself, or add --force if nobody holds a lock"
+                return
+                    "; wait until a restarted node grants locks again by itself, or add --force if nobody holds a lock"
             case .hasWaiters:
                 return
                     "; clients are already waiting, and after a loss of data that may be the only sign of a holder, so "

@@ -31,10 +31,7 @@ package struct OneShot: Sendable {
             if status.isRefused {
                 return (.configuration, "Redis refuses to show \(key); check its user's permissions: \(report.silence)")
             }
-            return (
-                report.exitStatus,
-                "cannot determine whether \(key) is held, because too few nodes respond or vote: \(report.silence)"
-            )
+            return (report.exitStatus, "cannot determine whether \(key) is held: \(report.silence)")
         }
     }
 

@@ -119,7 +119,7 @@ package struct StatusReport: Encodable, Sendable {
 
     /// A table: what the majority says, and a line for each node.
     package var text: String {
-        let columns = ["NODE", "STATE", "EXPIRES IN", "FENCE", "VOTES", "PROBLEM"]
+        let columns = ["NODE", "STATE", "EXPIRES IN", "FENCE", nodes.count == 1 ? "GRANTS" : "VOTES", "PROBLEM"]
         let table = Table(header: columns, rows: nodes.map(Self.row)).text
         let masters = nodes.compactMap { $0.replication?.text(pause: $0.quarantineMilliseconds) }
         // The table of tickets already names the holders in the queued modes.
@@ -162,7 +162,7 @@ package struct StatusReport: Encodable, Sendable {
             if let advice = node.replication?.obstacle(pause: node.quarantineMilliseconds) { return advice }
             let left = node.quarantineMilliseconds.map { Duration.milliseconds($0).forPeople }
             return left.map {
-                "\(node.node) does not vote for another \($0), because it may have lost locks"
+                "\(node.node) grants no lock for another \($0), because it may have lost locks"
             }
         }.joined(separator: "; ")
     }

@@ -22,7 +22,7 @@ struct DemoTests {
             for word in [
                 "KILLS node 3", "renews its lease at 2 of 3 nodes", "the lock is still available", "KILLS node 2",
                 "could not be renewed before its deadline", "is refused (quorumUnreachable)", "Connection refused",
-                "starts node 2 again", "does not vote for another", "all nodes vote again", "FROZEN", "REFUSED",
+                "starts node 2 again", "grants no lock for another", "all nodes vote again", "FROZEN", "REFUSED",
                 "exit status 74", "strictly increasing", "lost updates   0", "nodes killed   2",
             ] {
                 #expect(result.output.contains(word), "\(word) in \(result.output)")

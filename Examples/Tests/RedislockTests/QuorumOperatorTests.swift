@@ -26,7 +26,7 @@ struct QuorumOperatorTests {
                 #expect(lines.count == 3)
                 for (line, server) in zip(lines, quorum.servers) {
                     #expect(line.contains(":\(server.port)"))
-                    #expect(line.contains("it votes from now on"))
+                    #expect(line.contains("it grants locks from now on"))
                     #expect(try server.command("HGET", "redis-locks:boot", "since") == "0")
                 }
                 for server in quorum.servers { try server.command("DEL", "redis-locks:boot") }

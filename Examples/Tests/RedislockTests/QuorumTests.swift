@@ -99,7 +99,7 @@ struct QuorumTests {
             #expect(result.reasons.count == 1)
             for server in quorum.servers { #expect(result.errors.contains(":\(server.port)"), "\(result.errors)") }
             #expect(result.errors.contains("redislock init"))
-            #expect(result.errors.contains("does not vote for another 62"), "\(result.errors)")
+            #expect(result.errors.contains("grants no lock for another 62"), "\(result.errors)")
         }
     }
 
@@ -128,7 +128,7 @@ struct QuorumTests {
             let result = try await run(quorum, ["--restart-guard", "--wait", "0s"], ["echo", "never"])
             #expect(result.status == 69)
             #expect(result.output == "")
-            #expect(result.errors.contains("does not vote for another 62"), "\(result.errors)")
+            #expect(result.errors.contains("grants no lock for another 62"), "\(result.errors)")
             #expect(try quorum.ask("EXISTS", "redis-locks:boot") == ["1"])
         }
     }

@@ -272,7 +272,8 @@ public enum LeaseLossReason: String, Hashable, Sendable, CustomStringConvertible
     case expired
     /// The nodes reported that the lock no longer belongs to this holder.
     ///
-    /// Someone has broken the lock or flushed the database, or the server has lost its data.
+    /// Someone has broken the lock or flushed the database, or the server has lost the lock and has not let the holder
+    /// write it back.
     case taken
     /// The lease was held for as long as ``RedisLocks/Configuration/maximumHold`` allows.
     case maximumHold
@@ -399,7 +400,7 @@ public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         case .heldByOther(.some(let remaining)): "\(node): held by another, with \(remaining.inSeconds) left"
         case .heldByOther(.none): "\(node): held by another, without expiry"
         case .quarantined(let remaining):
-            "\(node): does not vote for another \(remaining.inSeconds), because it may have lost locks"
+            "\(node): grants no lock for another \(remaining.inSeconds), because it may have lost locks"
         case .unreplicated(let confirmed, let needed): "\(node): confirmed by \(confirmed) of \(needed) needed replicas"
         case .clockSkewed(let skew): "\(node): its clock is off by \(skew.inSeconds)"
         case .refused(let reason): "\(node): \(reason)"

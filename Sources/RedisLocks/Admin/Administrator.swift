@@ -25,7 +25,11 @@ struct Administrator {
         // A failing minority is not an error, and those nodes log their own problems.
         guard let reports = tooFew(answers) else { return try await checkReplicas() }
         if areRefusals(answers) { throw .refusedByNodes(reports, under: prefix) }
-        throw LockError.outage("Too few lock nodes can be reached; check that they run.", nodes: reports)
+        let sentence: String =
+            quorum.size == 1
+            ? "The lock server is not available; check that it runs and can be reached."
+            : "Too few lock nodes can be reached; check that they run."
+        throw LockError.outage(sentence, nodes: reports)
     }
 
     private func checkReplicas() async throws(LockError) {
@@ -69,9 +73,7 @@ struct Administrator {
             .breakLock(LockName(name, under: prefix)), within: connectTimeout, for: [name])
         if let reports = tooFew(answers) {
             if areRefusals(answers) { throw .refusedByNodes(reports, names: [name], under: prefix) }
-            throw LockError.outage(
-                "Too few nodes answered to break the lock \([name].quoted).", names: [name],
-                nodes: reports)
+            throw .unanswered(to: "break the lock \([name].quoted)", names: [name], nodes: reports)
         }
         let kept: [NodeReport] = zip(answers.labels, answers.responses).filter { $1 == .reply(.persistent) }
             .map { label, _ in NodeReport(.heldByOther(remaining: nil), at: label) }

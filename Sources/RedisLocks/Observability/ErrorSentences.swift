@@ -16,9 +16,7 @@ extension LockError {
         let names: [String] = terms.nameStrings
         if round.isRefused { return .refusedByNodes(reports, names: names, under: terms.names[0].prefix) }
         guard round.isDeletion else {
-            let sentence: String =
-                "Too few nodes answered to find the lock \(names.quoted); check that they run and can be reached."
-            return LockError.outage(sentence, names: names, nodes: reports)
+            return LockError.unanswered(to: "find the lock \(names.quoted)", names: names, nodes: reports)
                 .describingHandle(mayBeSpent: false)
         }
         return LockError(
@@ -64,9 +62,15 @@ extension LockError {
         if quorum.isPrevented(by: failures.count { $0.effect == .permanent }) {
             return .refusedByNodes(reports, names: [name], under: prefix)
         }
-        return LockError.outage(
-            "Too few nodes answered to \(purpose) \([name].quoted); check that they run and can be reached.",
-            names: [name], nodes: reports)
+        return .unanswered(to: "\(purpose) \([name].quoted)", names: [name], nodes: reports)
+    }
+
+    static func unanswered(to purpose: String, names: [String], nodes: [NodeReport]) -> LockError {
+        let sentence: String =
+            nodes.count == 1
+            ? "The request to \(purpose) has failed; check that the server runs and can be reached."
+            : "Too few nodes answered to \(purpose); check that they run and can be reached."
+        return .outage(sentence, names: names, nodes: nodes)
     }
 
     static func stillHeld(
@@ -126,20 +130,14 @@ extension LockError {
         -> LockError
     {
         if let abstention = abstention(reports, advice) {
-            return LockError.outage(
-                "Too few nodes vote to take the lock \(names.quoted): \(abstention)", names: names,
-                nodes: reports)
+            return .outage("The lock \(names.quoted) was not granted: \(abstention)", names: names, nodes: reports)
         }
         let waited = waited.inSeconds
         if let refusal = decisiveRefusal(reports) {
-            return LockError.outage(
-                "Too few nodes could take the lock \(names.quoted) within \(waited): \(refusal)",
-                names: names, nodes: reports)
+            return .outage(
+                "The lock \(names.quoted) was not granted within \(waited): \(refusal)", names: names, nodes: reports)
         }
-        return LockError.outage(
-            "Too few nodes answered to take the lock \(names.quoted) within \(waited); "
-                + "check that they run and can be reached.",
-            names: names, nodes: reports)
+        return .unanswered(to: "take the lock \(names.quoted) within \(waited)", names: names, nodes: reports)
     }
 
     /// The refusal of a node that is running but cannot grant locks now, for example because it is out of memory.

@@ -79,6 +79,49 @@ struct RestartPauseTests {
         }
     }
 
+    @Test(
+        "With one server, no error speaks of a quorum or of votes",
+        arguments: [RedisLocks.Configuration.RestartGuard.automatic, .on], [Fault?.none, .unreachable, .hang, .loading])
+    func wording(restartGuard: RedisLocks.Configuration.RestartGuard, fault: Fault?) async throws {
+        var configuration = RedisLocks.Configuration()
+        configuration.restartGuard = restartGuard
+        try await LockTestBed.with(configuration: configuration) { bed in
+            try await bed.locks.connect()
+            if let fault { bed.nodes[0].inject(fault) } else { bed.nodes[0].forgetEverything() }
+            var calls: [@Sendable () async throws -> Void] = [
+                { _ = try await bed.locks.acquire("a", wait: .seconds(1)) }
+            ]
+            if fault != nil {
+                calls += [{ try await bed.locks.connect() }, { _ = try await bed.locks.breakLock("a") }]
+            }
+            for call in calls {
+                let error = try await #require(throws: LockError.self) { try await bed.advanceUntilDone(call) }
+                #expect(!error.description.lowercased().contains(/quorum|vote|majority|too few/), "\(error)")
+            }
+        }
+    }
+
+    @Test("Each set in a chain of overlapping sets waits out the pause", arguments: [3, 6])
+    func chain(length: Int) async throws {
+        var configuration = RedisLocks.Configuration()
+        (configuration.waitsOutPauses, configuration.wait) = (true, .seconds(1))
+        try await LockTestBed.with(configuration: configuration) { bed in
+            try await bed.locks.connect()
+            bed.nodes[0].restart()
+            var calls: [Task<Int, any Error>] = []
+            for link in 0..<length {
+                calls.append(
+                    Task(executorPreference: bed.executor) {
+                        try await bed.locks.withLock(["\(link)", "\(link + 1)"]) { _ in link }
+                    })
+                await bed.advance(by: .seconds(9) / length)
+            }
+            for (link, call) in calls.enumerated() {
+                #expect(try await bed.advanceUntilDone { try await call.value } == link)
+            }
+        }
+    }
+
     @Test("A durable server pauses only if it has lost its record")
     func durable() async throws {
         try await LockTestBed.with { bed in

@@ -30,7 +30,7 @@ struct QuorumReasonTests {
             for proxy in quorum.proxies { proxy.heal() }
             let error = try await refused
             #expect(error.code == .quorumUnreachable, "\(error)")
-            #expect(error.description.contains("does not vote for another"))
+            #expect(error.description.contains("grants no lock for another"))
         }
     }
 }

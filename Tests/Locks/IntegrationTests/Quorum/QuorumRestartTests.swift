@@ -19,7 +19,7 @@ struct QuorumRestartTests {
                 // The two intact nodes may reply "held" first, which is an equally valid reason to fail.
                 let held = try await refusal(others)
                 #expect([.quorumUnreachable, .waitTimedOut].contains(held.code))
-                #expect(held.description.contains("does not vote for another"))
+                #expect(held.description.contains("grants no lock for another"))
                 // Even a free name must be refused, because the restarted nodes might have forgotten its holder.
                 let error = try await refusal(others, "y")
                 #expect(error.code == .quorumUnreachable)

@@ -19,9 +19,9 @@ struct StatusCommand: Operation {
             greater than the holder's token. With several nodes, a node that has restarted
             shows no token until it grants a lock again.
 
-            VOTES shows whether the node takes part in granting locks. A node that does not
-            vote yet (see --maximum-ttl) may have lost its data, so the lock may be held
-            even if that node reports it as free.
+            GRANTS (VOTES with several nodes) shows whether the node grants locks. A node
+            that does not do so yet may have lost its data, so the lock may be held even if
+            that node reports it as free.
 
             Under the failover guard, a second table shows the lock's master, the master's
             term (its replication ID), its number of replicas, how many of them must

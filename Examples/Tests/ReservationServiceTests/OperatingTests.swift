@@ -168,16 +168,16 @@ struct OperatingTests {
     @Test("The service is ready, and sells locked items, while its server pauses after a restart")
     func pause() async throws {
         try await RedisTestServer.with { redis in
-            try await TestService.with(nodes: [redis.url]) { _ in
+            try await TestService.with(nodes: [redis.url]) { settings in
+                settings.lockTime = .seconds(50)
+                settings.nodes.nodeTimeout = .seconds(16)
             } _: { service in
                 try await service.expectReadiness(200)
                 try await RedisTestServer.blocking { try redis.restartEmpty() }
                 try await waitUntil("the pause has begun") {
                     try redis.command("HEXISTS", "redis-locks:boot", "reclaim") == "1"
                 }
-                // The pause must outlast a stall of this machine.
-                let end = try #require(Int64(try redis.command("HGET", "redis-locks:boot", "pause_end"))) + 45_000
-                try redis.command("HSET", "redis-locks:boot", "pause_end", "\(end)")
+                let end = try #require(Int64(try redis.command("HGET", "redis-locks:boot", "pause_end")))
                 try await service.expectReadiness(200)
                 #expect(try await service.hold("{\"item\":\"poster\"}", as: Buyer()).status == 201)
                 let now = try #require(Int64(try redis.info("server")["server_time_usec"] ?? "")) / 1000

@@ -157,9 +157,10 @@ extension RedisLocks {
         /// Whether a node that may have lost its data stops voting until all locks that it granted have expired.
         ///
         /// The default is ``RestartGuard-swift.enum/automatic``, under which a single server pauses for about 12 s
-        /// when a client sees that it has restarted or was promoted. Set it to `.on` if a single server must also wait
-        /// when it is new or empty, and you can do without new locks during the longer quarantine. With `.on`, the
-        /// client neither leaves an old primary nor writes back the records of jobs.
+        /// when a client sees that it has restarted or was promoted, and holders reclaim their locks. Set it to `.on`
+        /// if a single server must also wait when it is new or empty, and you can do without new locks during the
+        /// longer quarantine. With `.on`, the client neither leaves an old primary nor writes back locks or the records
+        /// of jobs.
         public var restartGuard: RestartGuard = .automatic
 
         /// The modes of the restart guard, which puts a node in quarantine if it may have lost locks that are still

@@ -61,14 +61,14 @@ extension RedisLocks {
     /// }
     /// ```
     ///
-    /// Each call serves at most one term. To stand again after losing the leadership, for example in a restart of
+    /// Each call serves at most one term. To stand again after losing the leadership, for example in an outage of
     /// Redis, use ``leaderService(_:metadata:ttl:_:)``.
     ///
     /// This method is `withLock` in the mode ``LockMode/leader(metadata:)``. The lease's fencing token identifies the
     /// leader's term, and ``Configuration/maximumHold`` does not limit how long the term lasts.
     ///
     /// While Redis is unreachable, a waiting candidate does not throw, but keeps trying until `wait` ends. The leader
-    /// keeps its term only if Redis returns with its data in time for a renewal before ``Lease/deadline``. Otherwise
+    /// keeps its term only if Redis returns in time to confirm its lease before ``Lease/deadline``. Otherwise
     /// the method cancels `body`, waits for it to end, and throws `leaseLost`.
     ///
     /// The graceful shutdown of a `ServiceGroup` does not end a candidate's wait. In a service, use

@@ -62,6 +62,8 @@ struct LeaseStateMachine {
     private var renewal = 0
     private var failures = 0
     private var hasWarned = false
+    /// Whether the server may lack the lease, so that even a renewal that cannot extend it is needed.
+    private var isInDoubt: Bool = false
     private(set) var repair = LeaseRepair()
 
     /// A lease that `round` has just won, with a block of tokens.
@@ -113,7 +115,7 @@ struct LeaseStateMachine {
         return min(next, repair.nextRetry ?? next)
     }
 
-    private var mayRenew: Bool { state == .held && latestDeadline.map { deadline < $0 } ?? true }
+    private var mayRenew: Bool { state == .held && (isInDoubt || latestDeadline.map { deadline < $0 } ?? true) }
 
     mutating func timerFired(at now: Instant) -> [Action] {
         guard !hasEnded else { impossible("has a timer") }
@@ -147,7 +149,10 @@ struct LeaseStateMachine {
 
     /// Renews at once, unless the lease waits for its turn. A renewal that is under way begins again, because it may
     /// have spent its time waiting for a connection.
-    mutating func renew(at now: Instant) -> [Action] { state == .postponed ? [] : resumeRenewal(at: now) }
+    mutating func renew(at now: Instant) -> [Action] {
+        isInDoubt = true
+        return state == .postponed ? [] : resumeRenewal(at: now)
+    }
 
     /// Takes back the renewal that has just been asked for, until ``resumeRenewal(at:)``.
     mutating func postponeRenewal() { state = .postponed }
@@ -204,6 +209,7 @@ struct LeaseStateMachine {
             if confirmingProcess != nil { confirmingProcess = process }
             failures = 0
             hasWarned = false
+            isInDoubt = false
             planRenewal(after: now, using: &generator)
             repair.plan(terms.times, at: now, using: &generator)
             // A repaired node counts from the next renewal on: another client may have held the name there in between.

@@ -63,7 +63,7 @@ package struct BootRecord: Sendable, Equatable {
             pauseEnd: pauseEnd, firstGrant: firstGrant(replacing: BootRecord(reading)))
     }
 
-    /// Every client writes the record before its first lock, and then waits for `opens`.
+    /// A client writes the record before its first lock, and then waits for `opens`.
     private func firstGrant(replacing stored: BootRecord?) -> Int64 {
         guard let stored, !process.succeeds(stored.process) else { return .max }
         return stored.origin == .new ? stored.opens : 0

@@ -29,8 +29,8 @@ final class RedisRestartableServer: RestartableServer, WatchedPrimary {
         _ change: BootRecord.Change?, deadline: Instant,
         completion: @escaping (Result<BootRecord.Reading, NodeFailure>) -> Void
     ) {
-        let key: String = node.keyspace.bootKey
         guard takesLocks else {
+            let key: String = node.keyspace.bootKey
             // Such a user may lack the right to run a script on the record.
             let commands: [RedisCommand] = [RedisCommand("HMGET", key, "state", "pause_end"), RedisCommand("TIME")]
             node.connection.submit(commands, deadline: deadline) { [self] results in
@@ -39,11 +39,16 @@ final class RedisRestartableServer: RestartableServer, WatchedPrimary {
             }
             return
         }
-        let arguments: [String] = change.map { [$0.expected, $0.state, "\($0.pauseEnd)", "\($0.firstGrant)"] } ?? []
-        let call = RedisScriptCall(Self.recordScript, keys: [key], arguments: arguments)
-        node.connection.evaluate(call, deadline: deadline) { [self] result in
+        node.connection.evaluate(Self.call(applying: change, in: node.keyspace), deadline: deadline) { [self] result in
             completion(reply(result).flatMap { Self.reading($0.array?.first, $0.array?.last) })
         }
+    }
+
+    static func call(applying change: BootRecord.Change?, in keyspace: Keyspace) -> RedisScriptCall {
+        guard let change else { return RedisScriptCall(recordScript, keys: [keyspace.bootKey], arguments: []) }
+        return RedisScriptCall(
+            recordScript, keys: [keyspace.bootKey, keyspace.sequenceKey],
+            arguments: [change.expected, change.state, "\(change.pauseEnd)", "\(change.firstGrant)"])
     }
 
     private static func reading(_ fields: RedisValue?, _ time: RedisValue?) -> Result<BootRecord.Reading, NodeFailure> {

@@ -15,7 +15,8 @@ extension InMemoryRedis {
             if let change, try bootField(Boot.state, at: now) == change.expected {
                 let process: String = change.state.split(separator: " ").prefix(2).joined(separator: " ")
                 let isOpen: Bool = try mayReclaim(from: process, at: now)
-                if isOpen || now.milliseconds < min(change.pauseEnd, change.firstGrant) {
+                let hasGranted: Bool = change.expected.isEmpty && entry(sequenceKey, at: now) != nil
+                if isOpen || !hasGranted && now.milliseconds < min(change.pauseEnd, change.firstGrant) {
                     try setField(Boot.reclaim, of: key, to: Array("\(process) \(change.pauseEnd)".utf8), at: now)
                 }
                 try setField(Boot.state, of: key, to: Array(change.state.utf8), at: now)

@@ -57,6 +57,22 @@ struct ReclaimTests {
         }
     }
 
+    @Test("A lease in the last ttl of its maximum hold is reclaimed, and ends as planned")
+    func maximumHold() async throws {
+        var configuration = RedisLocks.Configuration()
+        configuration.maximumHold = .seconds(10)
+        try await LockTestBed.with(configuration: configuration) { bed in
+            let lease = try await bed.locks.acquire("x")
+            await bed.advance(by: .seconds(5))
+            bed.nodes[0].forgetEverything()
+            bed.nodes[0].inject(.loading, into: [.extend], times: 1)
+            await bed.advance(by: .seconds(1))
+            #expect(bed.nodes[0].isHeld("x"))
+            await bed.advance(by: .seconds(4))
+            #expect(await lease.lost() == .maximumHold)
+        }
+    }
+
     @Test("A holder keeps its lock through a second restart during the pause")
     func twice() async throws {
         try await LockTestBed.with { bed in

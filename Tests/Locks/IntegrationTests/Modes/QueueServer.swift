@@ -111,10 +111,7 @@
         }
 
         func write(_ change: BootRecord.Change) throws {
-            let arguments = [change.expected, change.state, "\(change.pauseEnd)", "\(change.firstGrant)"]
-            let call = RedisScriptCall(
-                RedisRestartableServer.recordScript, keys: [Keyspace.unprefixed.bootKey], arguments: arguments)
-            _ = try run(call) { _ in .pong }
+            _ = try run(RedisRestartableServer.call(applying: change, in: .unprefixed)) { _ in .pong }
         }
 
         private func run(_ call: RedisScriptCall, _ decode: (RedisValue) -> NodeReply?) throws -> NodeResponse {

@@ -13,6 +13,7 @@
             case write(String, BootRecord.Origin, pauseEnd: Int64 = 0, opens: Int64 = 0)
             /// The same by a client that does not know the field `reclaim`.
             case writeAsRelease(String, pauseEnd: Int64)
+            case grant
             case time(Int64)
         }
 
@@ -38,6 +39,7 @@
             Row(
                 testDescription: "A pause of a process that was whole", steps: [.write("new", .whole), pause],
                 isReclaimed: false),
+            Row(testDescription: "A pause after a grant without a record", steps: [.grant, pause], isReclaimed: false),
             Row(testDescription: "No pause", steps: [delay], isReclaimed: false),
             Row(testDescription: "A pause that has ended", steps: [pause, .time(100)], isReclaimed: false),
             Row(
@@ -89,6 +91,12 @@
                 case .write(let runID, let origin, let end, let opens):
                     try write(runID, origin, end, opens, isRelease: false)
                 case .writeAsRelease(let runID, let end): try write(runID, .changed, end, 0, isRelease: true)
+                case .grant:
+                    let caller = try plainCaller()
+                    for request in [caller.take, caller.leave] {
+                        try server.execute(request)
+                        _ = model.execute(request, at: server.now)
+                    }
                 case .time(let time): try server.advance(microseconds: (start + time - server.now.milliseconds) * 1000)
                 }
             }

@@ -70,13 +70,16 @@ struct RealReclaimTests {
         }
     }
 
-    @Test("A holder that comes back after a stranger has had its lock does not get it back")
-    func lateHolder() async throws {
+    @Test("A holder that comes back after a stranger has had its lock does not get it back", arguments: [false, true])
+    func lateHolder(isFlushed: Bool) async throws {
         try await withServers(2) { servers in
             try await FaultProxy.with(to: servers[0].port) { address in
                 try await RedisLocks.with(.node(address.url), configuration: .patient) { locks in
                     let lease = try await locks.acquire("x")
                     try await RedisLocks.with(.node(servers[1].url), configuration: .patient) {
+                        try await $0.connect()
+                        // The stranger does not notice that the record is gone.
+                        if isFlushed { try servers[1].command("FLUSHALL") }
                         try await $0.withLock("x") { _ in }
                     }
                     address.lead(to: servers[1].port)

@@ -138,7 +138,7 @@ final class RequestBatcher {
                 sendAlone(member)
                 continue
             }
-            node.checkRole(after: response)
+            node.roleCheck.run(after: response)
             // The batch has one clock reading, so only the first response reports it.
             member.completion(response, reading.take())
         }

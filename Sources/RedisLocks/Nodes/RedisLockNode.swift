@@ -25,7 +25,7 @@ final class RedisLockNode: MasterNode {
     let reactor: Reactor
     let fixedTimers: FixedTimers
     private var readySince: Instant
-    private var roleChecked: Instant
+    let roleCheck: RoleCheck
     private var history: ConnectionHistory = ConnectionHistory()
     let connectionConfiguration: RedisConfiguration
     /// How long a release may stay unanswered once sent. A clean-up release may wait a whole ttl for a connection, but
@@ -57,7 +57,6 @@ final class RedisLockNode: MasterNode {
         server = FactsCell(keyspace)
         label = "\(identity.url)"
         isDurable = identity.isDurable
-        roleChecked = reactor.now
         readySince = reactor.now
         // Locks work without these queries, so a replica's refusal is not reported as this node's.
         var replicaSettings: RedisConfiguration = settings
@@ -73,6 +72,7 @@ final class RedisLockNode: MasterNode {
         ).preamble
         connection = try RedisConnection(
             url: identity.url, configuration: settings, reactor: reactor, preamble: preamble)
+        roleCheck = RoleCheck(connection, server: server, label: label, fixedTimers: fixedTimers, reactor: reactor)
         if configuration.batchesRequests { batcher = RequestBatcher(self, isGuarded: isGuarded) }
         connection.onHealthChange = { health in self.healthChanged(health) }
         sentinel?.onSwitch = { reason in
@@ -200,7 +200,7 @@ final class RedisLockNode: MasterNode {
             let reading = value.flatMap(ScriptReply.serverTime).map { self.reading($0, sent: sent) }
             let error = value?.serverError.map(script.explained)
             let response = response(to: error.map { .success(.error($0)) } ?? result, decode)
-            if error?.code == "MOVED" { checkRole() } else { checkRole(after: response) }
+            if error?.code == "MOVED" { roleCheck.run() } else { roleCheck.run(after: response) }
             completion(response, reading)
         }
     }
@@ -215,7 +215,7 @@ final class RedisLockNode: MasterNode {
             if let refusal = registration?.serverError { connection.onTrackingRefused?(refusal) }
             let isRegistered = registration != nil && registration?.serverError == nil
             let response = response(to: results[isRegistered ? 1 : 0], ScriptReply.look)
-            checkRole(after: response)
+            roleCheck.run(after: response)
             completion(response)
         }
     }
@@ -340,7 +340,7 @@ final class RedisLockNode: MasterNode {
         }
         wakeChannel?.commandsAreReady()
         acceptsClaims = true
-        roleChecked = reactor.now
+        roleCheck.connected()
         readySince = reactor.now
         process = server.facts.process(at: readySince)
         let coversRestarts: Bool = isRestartAware && !server.facts.runID.isEmpty && isCluster != true
@@ -348,27 +348,7 @@ final class RedisLockNode: MasterNode {
         for event in history.connected(to: connection.location, caveats: caveats) { onEvent?(event) }
     }
 
-    /// Asks for the role from time to time, when an answer may be that of a replica.
-    func checkRole(after response: NodeResponse) {
-        switch response {
-        case .reply(.held), .reply(.heldByTickets), .reply(.queue): checkRole()
-        default: break
-        }
-    }
-
     var probeDeadline: Instant { reactor.now + fixedTimers.checkTimeout }
-
-    private func checkRole() {
-        guard reactor.now - roleChecked >= fixedTimers.roleCheckInterval else { return }
-        guard let command = server.facts.info.roleCommand else { return }
-        roleChecked = reactor.now
-        connection.submit(command, deadline: probeDeadline) { result in
-            guard case .success(let reply) = result, let role = ServerInfo([reply]).role, role != "master" else {
-                return
-            }
-            self.connection.replaceConnection(because: RedisError(.connectionLost, "\(self.label) is a \(role) now."))
-        }
-    }
 
     // MARK: Answers
 

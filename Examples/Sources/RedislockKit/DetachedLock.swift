@@ -55,8 +55,9 @@ package struct DetachedLock: Sendable {
     }
 
     package func release(_ handle: LockHandle, wait: Duration?) async -> OneShot.Answer {
-        let ttl: Duration = shot.nodes.maximumTTL
-        let wait: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: ttl)
+        let wait: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: shot.nodes.maximumTTL)
+        // The ttl only has to allow for the node timeout. A longer one would lengthen a pause for all clients.
+        let ttl: Duration = max(.seconds(10), (shot.nodes.nodeTimeout ?? .zero) * 4)
         var configuration: RedisLocks.Configuration = shot.nodes.configuration(ttl: ttl)
         configuration.recordsTerms = false
         return await shot.withLocks(configuration) { locks in

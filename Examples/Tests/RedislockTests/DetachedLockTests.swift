@@ -43,6 +43,20 @@ struct DetachedLockTests {
         }
     }
 
+    @Test("A release during a pause does not lengthen it")
+    func releaseInPause() async throws {
+        try await RedisTestServer.with { server in
+            let environment = ["REDISLOCK_NODES": server.url]
+            let handle = try variables(await ask("acquire --ttl 45s --key job", "", environment)).handle
+            try server.command("SAVE")
+            try await RedisTestServer.blocking { try server.restart() }
+            #expect(try await ask("run --key other --wait 1s -- true", "", environment).status == 69)
+            let end = try server.command("HGET", "redis-locks:boot", "pause_end")
+            #expect(try await ask("release --key job", handle, environment).status == 0)
+            #expect(try server.command("HGET", "redis-locks:boot", "pause_end") == end)
+        }
+    }
+
     @Test("acquire needs a --ttl, which only a guard limits, and releases the lock if it cannot print the handle")
     func limits() async throws {
         try await JobLock.with { job in

@@ -27,8 +27,8 @@ package final class RestartAwareNode: MasterNode {
     /// The process of the last handshake, and the last one whose pause was reported.
     private var lastProcess: ServerProcess.ID?
     private var reportedPause: ServerProcess.ID?
-    /// When this client's leases end at the latest.
-    private var leasesEnd: Instant
+    /// Until then, a lost connection is replaced quickly, mostly because this client may have leases.
+    private var urgentUntil: Instant
     private var permit: Permit?
 
     package init(
@@ -38,12 +38,12 @@ package final class RestartAwareNode: MasterNode {
         self.node = node
         self.server = server
         self.timers = timers
-        leasesEnd = timers.now
+        urgentUntil = timers.now
         check = ProcessCheck(server, rules: rules, timers: timers, timeout: configuration.connectTimeout)
         replicas = primary.map { ReplicaWatch($0, fixedTimers: configuration.fixedTimers, timers: timers) }
         check.onView = { [weak self] in self?.viewChanged() }
         node.onEvent = { [weak self] in self?.observe($0) }
-        server.isUrgent = { [weak self] in self.map { $0.timers.now < $0.leasesEnd } ?? false }
+        server.isUrgent = { [weak self] in self.map { $0.timers.now < $0.urgentUntil } ?? false }
     }
 
     package func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
@@ -68,13 +68,15 @@ package final class RestartAwareNode: MasterNode {
     // MARK: Leases
 
     private func acquire(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
+        // Such a lock can be had as soon as the server is back.
+        if request.ignoresPause { stayUrgent(for: request.ttl) }
         guard let permit = permit(for: request.ttl) else { return deferAcquire(until: deadline, completion) }
         var request: AcquireRequest = request
         request.checkedProcess = permit.process
         request.restartRule = request.ignoresPause ? .off : permit.rule
         node.send(.acquire(request), deadline: deadline) { [self, lifetime = request.ttl] response, reading in
             switch response {
-            case .reply(.granted): leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime))
+            case .reply(.granted): stayUrgent(for: lifetime)
             case .reply(.quarantined) where permit.process != server.process?.id.hashValue:
                 return deferAcquire(until: deadline, completion)
             case .reply(.quarantined(let remaining)) where abs(remaining - (remainingPause ?? 0)) > Self.pauseTolerance:
@@ -137,9 +139,13 @@ package final class RestartAwareNode: MasterNode {
         _ request: NodeRequest, keepingFor lifetime: Int64, deadline: Instant, _ completion: @escaping Completion
     ) {
         node.send(request, deadline: deadline) { [self] response, reading in
-            if response == .reply(.extended) { leasesEnd = max(leasesEnd, timers.now + .milliseconds(lifetime)) }
+            if response == .reply(.extended) { stayUrgent(for: lifetime) }
             completion(response, reading)
         }
+    }
+
+    private func stayUrgent(for lifetime: Int64) {
+        urgentUntil = max(urgentUntil, timers.now + .milliseconds(lifetime))
     }
 
     private var remainingPause: Int64? { check.machine.remainingPause(at: timers.now) }

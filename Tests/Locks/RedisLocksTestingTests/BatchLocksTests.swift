@@ -1,6 +1,7 @@
-import RedisLocks
-import RedisLocksTesting
 import Testing
+
+@testable import RedisLocks
+@testable import RedisLocksTesting
 
 @Suite("BatchLocks", .timeLimit(.minutes(5)))
 struct BatchLocksTests {
@@ -128,6 +129,27 @@ struct BatchLocksTests {
             try await #require(await second).release()
             let refusal = try await bed.advanceUntilDone { await waiter.value }
             #expect(refusal == .quorumUnreachable)
+        }
+    }
+
+    @Test("A client reconnects quickly while it asks for a lock that ignores the pause", arguments: [false, true])
+    func reconnection(ignoresPause: Bool) async throws {
+        try await LockTestBed.with { bed in
+            let configuration = RedisLocks.Configuration()
+            let rules = try #require(PauseRules(configuration))
+            let terms = try configuration.terms(names: [LockName("x")], ttl: nil, nodes: 1)
+            let request = AcquireRequest(terms.with(ignoresPause: ignoresPause), owner: OwnerID(bytes: []))
+            bed.nodes[0].inject(.unreachable)
+            let isUrgent = await bed.locks.engine.withNodes { _, done in
+                let server = InMemoryRestartableServer(bed.nodes[0])
+                let node = RestartAwareNode(
+                    bed.nodes[0].connect(), server, primary: nil, rules: rules, configuration: configuration,
+                    timers: bed.time)
+                node.send(.acquire(request), deadline: bed.time.now) { _, _ in }
+                done(server.isUrgent())
+            }
+            #expect(isUrgent == ignoresPause)
+            await bed.advance(by: .zero)
         }
     }
 

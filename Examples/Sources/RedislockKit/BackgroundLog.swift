@@ -55,7 +55,7 @@ package struct BackgroundLog: LogHandler {
     }
 
     @Sendable static func complain(ofPause error: LockError) {
-        complain("waiting for the servers' pause to end. \(Failure.namingFlags(in: error.message))")
+        complain("waiting for the pause to end. \(Failure.namingFlags(in: error.message))")
     }
 
     /// Returns when the whole log has been written. If that takes more than a second, ends the process immediately with

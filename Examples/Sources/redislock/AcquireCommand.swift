@@ -25,7 +25,7 @@ struct AcquireCommand: Operation {
               0   The lock is held.
               64  The arguments or the handle are invalid, or the name is in use with a
                   queued mode, such as run --shared.
-              69  Redis is unreachable, or too few nodes respond or vote.
+              69  Redis is unreachable, or grants no locks for now, as in a pause.
               70  redislock had an internal error, or could not write its output.
               74  With --resume: the lock was lost, or the handle was used before.
               75  Someone else held the lock for the whole --wait.

@@ -51,7 +51,7 @@ struct RunCommand: Operation {
               redislock exits with the command's status, or with one of the following. For
               these, the last line on stderr gives the reason.
               64   The arguments are invalid, for example a URL.
-              69   Redis is unreachable, or too few nodes respond or vote.
+              69   Redis is unreachable, or grants no locks for now, as in a pause.
               70   redislock had an internal error.
               74   The lock was lost while the command ran, and the command was terminated.
                    With --resume, the lock may also have been lost before the start.

@@ -36,7 +36,7 @@ struct StatusCommand: Operation {
             EXIT STATUS
               0   The query succeeded, whether the lock is held or free.
               64  The arguments are invalid.
-              69  Redis is unreachable, or too few nodes respond or vote to give a result.
+              69  Redis is unreachable, or may have lost the lock, so there is no result.
               70  redislock had an internal error, or could not write its output.
               78  Redis rejected the credentials, or the Redis user lacks a permission.
 

@@ -254,7 +254,7 @@ extension RedisLocks {
 extension LockError: CustomStringConvertible {
     /// The error's message, followed by the outcomes at the nodes that the message does not already include.
     public var description: String {
-        let others = nodes.filter { $0.reasonWithAddress.map { !message.contains($0) } ?? true }
+        let others = nodes.filter { !message.contains($0.reasonWithAddress ?? $0.description) }
         return others.isEmpty ? message : message + " [" + others.map(\.description).joined(separator: "; ") + "]"
     }
 }

@@ -119,10 +119,8 @@ extension LockError {
 
     /// Explains the automatic restart guard's pause.
     private static func pause(_ report: NodeReport, _ pause: RestartPause?) -> String? {
-        guard case .quarantined(let remaining) = report.outcome else { return nil }
-        let sentence: String =
-            "\(report.node) may lack locks that are still held, so it grants no new ones for another "
-            + "\(remaining.inSeconds); try again then."
+        guard case .quarantined = report.outcome else { return nil }
+        let sentence: String = "\(report); try again then."
         return pause.map { "\(sentence) \($0.explanation)" } ?? sentence
     }
 

@@ -10,11 +10,12 @@ package struct RestartPause: Sendable, Equatable {
         let evidence: String =
             isPromoted
             ? "Its `master_replid2` shows that it has taken over from another master."
-            : "Its `run_id` differs from the one that its clients have seen before."
+            : "Its `run_id` has changed, as it does in a restart."
         let length: String =
             coveredLifetime.map {
                 "The pause has to outlast the longest ttl in use, which is \($0.inSeconds) including `expiryGrace`."
             } ?? "The pause of the server process before it has not ended yet."
-        return "\(evidence) \(length) With `appendfsync always`, Redis needs no pause after a restart."
+        let exception: String = isPromoted ? ", but not after a promotion" : ""
+        return "\(evidence) \(length) `appendfsync always` avoids the pause after a restart\(exception)."
     }
 }

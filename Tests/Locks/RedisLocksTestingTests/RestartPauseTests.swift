@@ -72,8 +72,9 @@ struct RestartPauseTests {
             bed.nodes[0].forgetEverything()
             await bed.settle()
             let error = await #expect(throws: LockError.self) { try await bed.makeClient().acquire("a", wait: .zero) }
-            for part in ["for another 32.3 s", "`run_id` differs", "ttl in use, which is 30 s", "`appendfsync always`"]
-            {
+            for part in [
+                "for another 32.3 s", "`run_id` has changed", "ttl in use, which is 30 s", "`appendfsync always`",
+            ] {
                 #expect(error?.message.contains(part) == true, "\(error?.message ?? "")")
             }
         }

@@ -45,7 +45,7 @@ struct RestartTests {
                 let error = await #expect(throws: LockError.self) {
                     try await locks.acquire("c", as: mode, wait: .zero)
                 }
-                #expect(error?.message.contains("Its `run_id` differs") == true)
+                #expect(error?.message.contains("Its `run_id` has changed") == true)
                 #expect(try #require(error?.remainingPause) <= .milliseconds(62_600))
             }
             #expect(try await locks.status(of: "b").nodes[0].quarantine != nil)

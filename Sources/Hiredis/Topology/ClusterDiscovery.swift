@@ -80,7 +80,7 @@ package final class ClusterDiscovery {
     }
 
     /// Rotates the server that is asked first, because one that is cut off keeps reporting an old map.
-    private func begin() {
+    private func begin(isRepetition: Bool = false) {
         timer = nil
         var servers: [RedisURL.Endpoint] = []
         for server in (map?.masters ?? []) + (map?.replicas ?? []) + seeds where !servers.contains(server) {
@@ -94,7 +94,7 @@ package final class ClusterDiscovery {
             order.filter { $0 != suspect } + order.filter { $0 == suspect }, known: wholeMap, patience: patience,
             timers: timers,
             fetch: ask
-        ) { self.fetched($0) }
+        ) { self.fetched($0, isRepetition: isRepetition) }
     }
 
     /// A learned address may have passed to any server, so only a seed can lead to another Cluster, or refuse us for good.
@@ -125,11 +125,13 @@ package final class ClusterDiscovery {
                 + "\(wholeMap.serverIDs.count) servers that this client knows.")
     }
 
-    private func fetched(_ result: Result<SlotMap, RedisError>) {
+    private func fetched(_ result: Result<SlotMap, RedisError>, isRepetition: Bool) {
         query = nil
         switch result {
         case .success(let fetched) where fetched.masters.isEmpty && fetched.hasUnknownMaster:
             finish(RedisError(.connectFailed, RedisURL.Endpoint.unknownAdvice))
+        // A known server may have failed only because one connection broke, and the move is final.
+        case .success(let fetched) where isForeign(fetched) && !isRepetition: begin(isRepetition: true)
         case .success(let fetched):
             lastFailure = nil
             adopt(fetched)

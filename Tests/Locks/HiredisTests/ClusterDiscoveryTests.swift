@@ -28,6 +28,8 @@ struct ClusterDiscoveryTests {
 
     private final class Client {
         private(set) var asked: String = ""
+        /// The addresses whose next connection breaks.
+        var breaking: Set<Substring> = []
         private let timers = Timers()
         private let seeds: String
         private var maps: [String: String] = [:]
@@ -57,6 +59,10 @@ struct ClusterDiscoveryTests {
         ) {
             let name = server.location.prefix(1)
             asked += name
+            if breaking.remove(name) != nil {
+                _ = timers.schedule(at: timers.now) { completion(.failure(RedisError(.connectionLost, ""))) }
+                return
+            }
             guard let map = maps.first(where: { $0.key.contains(name) }).flatMap({ parse($0.value) }) else {
                 _ = timers.schedule(at: timers.now + .seconds(2)) { completion(.failure(RedisError(.timedOut, ""))) }
                 return
@@ -102,6 +108,16 @@ struct ClusterDiscoveryTests {
             for _ in 0..<rotation { client.refresh(["abcdef": known]) }
             client.refresh(maps)
             #expect(client.masters == expected, "after \(rotation) refreshes")
+        }
+    }
+
+    @Test("A broken connection to the only known server does not move the client to a seed's other Cluster")
+    func brokenConnection() {
+        let client = Client(seeds: "ab", knowing: "A")
+        for _ in 0..<3 {
+            client.breaking = ["a"]
+            client.refresh(["a": "A", "b": "X"])
+            #expect(client.masters == "A")
         }
     }
 

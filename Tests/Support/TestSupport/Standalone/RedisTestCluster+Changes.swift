@@ -138,6 +138,11 @@ extension RedisTestCluster {
         }
         for shard in Set(living.map(shard(of:))) {
             let master = try await waitForMaster(ofShard: shard)
+            // After a takeover, Redis 8 may leave a replica attached to the former master, which is a replica now.
+            for replica in replicas(of: master) where try replica.info("replication")["master_port"] != "\(master.port)"
+            {
+                _ = try replica.send(["CLUSTER", "REPLICATE", id(of: master)])
+            }
             // This also gives the replicas an offset, without which they are not listed.
             try await master.waitForReplicas(replicas(of: master).count, writing: name(onShard: shard, "test-support"))
         }

@@ -32,6 +32,12 @@ package struct ServerInfo: Sendable, Equatable {
     /// The command that reported the role, and so can be used to check it again.
     package var roleCommand: RedisCommand? { role.map { _ in Self.roleCommands[answerToRole == nil ? 1 : 0] } }
 
+    /// Whether `redis_version` shows an earlier release. It is `false` if the server does not say.
+    package func isOlder(than major: Int, _ minor: Int) -> Bool {
+        let numbers: [Int] = (fields["redis_version"] ?? "").split(separator: ".").prefix(2).compactMap { Int($0) }
+        return numbers.count == 2 && (numbers[0], numbers[1]) < (major, minor)
+    }
+
     /// In whole seconds.
     package var uptime: Duration? { fields["uptime_in_seconds"].flatMap { Int32($0) }.map { .seconds($0) } }
 

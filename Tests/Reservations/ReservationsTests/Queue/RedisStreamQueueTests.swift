@@ -312,7 +312,25 @@ struct RedisStreamQueueTests {
         }
     }
 
-    @Test("The error for a server that is too old names the required version")
+    @Test("A server before Redis 6.2 gets no request, because it would keep them all", arguments: ["6.0.", "6.2."])
+    func version(_ version: String) async throws {
+        try await RedisTestServer.with { server in
+            let real = try #require(try server.info("server")["redis_version"]).prefix(version.count)
+            try await FaultProxy.with(to: server.port) { proxy in
+                proxy.set(.replies, .replace("redis_version:\(real)", with: "redis_version:\(version)"))
+                let queue = try RedisStreamQueue(proxy.url, configuration: .patient)
+                let error = await Self.refusal { () async throws(QueueError) in
+                    try await queue.append(Queue.names(0..<1), to: 0)
+                }
+                await queue.close()
+                let isRefused = error?.code == .misconfigured && error?.message.contains("Redis 6.2") == true
+                #expect(isRefused == (version == "6.0."), "\(String(describing: error))")
+                #expect(try (server.command("DBSIZE") == "0") == isRefused)
+            }
+        }
+    }
+
+    @Test("The error for a server that lacks a newer command names the required version")
     func oldServer() async throws {
         var options = RedisTestServer.Options()
         options.configuration = ["rename-command ZMSCORE \"\""]

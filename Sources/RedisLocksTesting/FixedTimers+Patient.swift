@@ -11,6 +11,7 @@ extension FixedTimers {
         timers.replicaCheckInterval = .seconds(3_600)
         timers.replicaCheckIntervalWithoutReplicas = .seconds(3_600)
         timers.roleCheckInterval = .seconds(3_600)
+        timers.evictionCheckInterval = .seconds(3_600)
         timers.checkTimeout = .seconds(15)
         timers.notificationTimeout = .seconds(15)
         timers.closingTimeout = .seconds(15)

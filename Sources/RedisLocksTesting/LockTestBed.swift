@@ -83,11 +83,10 @@ public final class LockTestBed: Sendable {
     ) -> LockRuntime {
         var runtime = LockRuntime(reactor: time.reactor, timers: clock, cancellationExecutor: time.reactor) {
             guard servers.count == 1, let rules = PauseRules(configuration) else { return servers.map { $0.connect() } }
-            return [
-                RestartAwareNode(
-                    servers[0].connect(), InMemoryRestartableServer(servers[0]), primary: nil, rules: rules,
-                    configuration: configuration, timers: time)
-            ]
+            let server = InMemoryRestartableServer(servers[0])
+            let node = RestartAwareNode(
+                servers[0].connect(), server, primary: nil, rules: rules, configuration: configuration, timers: time)
+            return [WriteBackNode.wrapping(node, server, configuration: configuration, timers: time)]
         }
         runtime.wallClock = { servers[0].trueMilliseconds + wallClock.offset.withLock { $0.milliseconds } }
         return runtime

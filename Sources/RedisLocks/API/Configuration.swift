@@ -159,8 +159,7 @@ extension RedisLocks {
         /// The default is ``RestartGuard-swift.enum/automatic``, under which a single server pauses for about 12 s
         /// when a client sees that it has restarted or was promoted, and holders reclaim their locks. Set it to `.on`
         /// if a single server must also wait when it is new or empty, and you can do without new locks during the
-        /// longer quarantine. With `.on`, the client neither leaves an old primary nor writes back locks or the records
-        /// of jobs.
+        /// longer quarantine.
         public var restartGuard: RestartGuard = .automatic
 
         /// The modes of the restart guard, which puts a node in quarantine if it may have lost locks that are still
@@ -176,7 +175,7 @@ extension RedisLocks {
             /// The guard is on with several nodes. A single server pauses only on evidence of a restart or a promotion,
             /// and only for as long as its leases last. See `docs/operating/redis.md#restarts`.
             case automatic
-            /// The guard is on, even with a single node.
+            /// A single server also gets the quarantine, besides all that ``automatic`` does for it.
             ///
             /// You cannot use this mode with a Cluster, where the failover guard covers restarts.
             case on
@@ -359,9 +358,10 @@ extension RedisLocks {
 
         /// Whether the client accepts a server that may evict keys when it reaches its memory limit.
         ///
-        /// The default is `false`, so the client refuses such a server. Eviction silently deletes both locks and
-        /// fencing tokens, so a lock may get two holders with the same token. Set this to `true` only if you accept
-        /// that risk and cannot set `maxmemory-policy noeviction` on the server.
+        /// The default is `false`, so the client refuses such a server. If eviction is turned on later, it refuses new
+        /// locks within 5 s. Eviction silently deletes both locks and fencing tokens, so a lock may get two holders with
+        /// the same token. Set this to `true` only if you accept that risk and cannot set `maxmemory-policy noeviction`
+        /// on the server.
         public var unsafeAllowEviction = false
 
         package var fixedTimers: FixedTimers = FixedTimers()

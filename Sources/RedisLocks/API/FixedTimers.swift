@@ -18,6 +18,8 @@ package struct FixedTimers: Sendable, Equatable {
     /// A replica that has the key answers "held", not READONLY, and a replica in a cluster answers MOVED. While a
     /// server answers so, it is asked for its role this often.
     package var roleCheckInterval: Duration = .seconds(5)
+    /// How often a connected server is asked whether it may evict keys.
+    package var evictionCheckInterval: Duration = .seconds(5)
     /// For those checks. It is short, because a silent connection is not replaced until its oldest request times out.
     package var checkTimeout: Duration = .milliseconds(500)
 

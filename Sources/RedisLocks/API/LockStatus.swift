@@ -44,6 +44,8 @@ public struct LockStatus: Sendable, Hashable {
         ///
         /// ``quarantine`` is then only an estimate from this client's settings.
         public internal(set) var isPausePending: Bool = false
+        /// What keeps a guard from working at this node, such as a field that the server leaves out of `INFO`.
+        public internal(set) var warnings: [String] = []
         /// Why the master may be the wrong one, or `nil` if the Sentinels give no such sign.
         @_spi(Redislock)
         public internal(set) var masterDoubt: String?

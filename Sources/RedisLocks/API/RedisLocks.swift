@@ -242,6 +242,11 @@ public final class RedisLocks: Service, Sendable {
         try await Administrator(client: client).status(of: name)
     }
 
+    /// Whether a single server is declared durable, or shows that it syncs every write.
+    @_spi(Redislock) public func isServerDurable() async throws(LockError) -> Bool {
+        try await Administrator(client: client).isServerDurable()
+    }
+
     /// Lists the locks that are held, with their modes, holders and numbers of waiters.
     ///
     /// ```swift

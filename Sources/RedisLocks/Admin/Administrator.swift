@@ -68,6 +68,13 @@ struct Administrator {
         return status
     }
 
+    func isServerDurable() async throws(LockError) -> Bool {
+        let answers = try await poll.askReachable(.checkDurability, within: connectTimeout)
+        guard let reports = tooFew(answers) else { return answers.responses.allSatisfy { $0.durability == true } }
+        if areRefusals(answers) { throw .refusedByNodes(reports, under: prefix) }
+        throw .unanswered(to: "read the server's settings", names: [], nodes: reports)
+    }
+
     func breakLock(_ name: String) async throws(LockError) -> Bool {
         let answers = try await poll.askReachable(
             .breakLock(LockName(name, under: prefix)), within: connectTimeout, for: [name])
@@ -221,6 +228,7 @@ extension LockStatus.Node {
                 fence: inspection.fence, quarantine: pauses.compactMap(\.self).filter { $0 > .zero }.max(),
                 replication: inspection.guardStatus?.replication)
             isPausePending = inspection.guardStatus?.isPausePending == true
+            warnings = inspection.gaps
             masterDoubt = inspection.guardStatus?.doubt
         case .reply:
             self.init(node: label, state: .unknown("sent an unexpected reply"), fence: nil)

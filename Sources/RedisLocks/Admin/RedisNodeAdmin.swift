@@ -25,7 +25,7 @@ struct RedisNodeAdmin {
         pttl.append(bytes: name.bytes)
         let commands = [
             pttl, lastToken(of: name, in: tokens),
-            RedisCommand("HMGET", keyspace.bootKey, "rid", "since", "kept"), RedisCommand("TIME"),
+            RedisCommand("HMGET", keyspace.bootKey, "rid", "since", "kept", "durable"), RedisCommand("TIME"),
         ]
         node.connection.submit(commands, deadline: deadline) { completion(inspection(in: $0, tokens: tokens)) }
     }
@@ -42,7 +42,7 @@ struct RedisNodeAdmin {
             }
             // In a Cluster another shard may have the slot of the boot record.
             if index == 2, let serverError, serverError.deniesCommand || Redirection(serverError) != nil {
-                values.append(.array([.null, .null, .null]))
+                values.append(.array([.null, .null, .null, .null]))
                 continue
             }
             switch (node.response(to: result) { _ in .pong }, result) {
@@ -50,9 +50,13 @@ struct RedisNodeAdmin {
             case (let failure, _): return failure
             }
         }
-        guard let inspection = ScriptReply.inspection(values, runID: facts.runID, isDurable: node.isDurable) else {
-            return .failure(.nonsense)
-        }
+        // A client that only looks must not start a quarantine that the application has ruled out.
+        let believesRecord: Bool = !node.acquires && facts.hasAppendOnlyFile != false
+        guard
+            var inspection = ScriptReply.inspection(
+                values, runID: facts.runID, isDurable: node.isDurable, believesRecord: believesRecord)
+        else { return .failure(.nonsense) }
+        inspection.gaps = node.gaps
         return .reply(.inspected(inspection))
     }
 
@@ -193,6 +197,25 @@ struct RedisNodeAdmin {
         readPage()
     }
 
+    // MARK: The server
+
+    /// A server that refuses to show its settings is not durable, unless it is only too busy for that.
+    func checkDurability() {
+        guard node.server.isKnown else { return connect { checkDurability() } }
+        guard !node.isDurable, facts.hasAppendOnlyFile == true else {
+            return node.reactor.atEndOfIteration { completion(.reply(.durability(node.isDurable))) }
+        }
+        node.connection.submit(RedisCommand("CONFIG", "GET", "*appendfsync*"), deadline: deadline) { result in
+            guard let reply = try? result.get(), reply.serverError?.outcome != .notApplied else {
+                return completion(node.response(to: result) { _ in nil })
+            }
+            let words: [String] = (reply.array ?? []).compactMap(\.string)
+            let settings: [String] = zip(words, words.dropFirst()).map { "\($0) \($1)" }
+            let skipsSyncs: Bool = settings.contains("no-appendfsync-on-rewrite yes")
+            completion(.reply(.durability(settings.contains("appendfsync always") && !skipsSyncs)))
+        }
+    }
+
     // MARK: The boot record
 
     /// Answers with a key that has fencing tokens, or with `pong`.
@@ -265,7 +288,9 @@ struct RedisNodeAdmin {
         // A Cluster has no restart guard, and only one of its shards owns the boot record's slot.
         guard !facts.isCluster else { return completion(.reply(.initialized)) }
         // Should the server restart right now, the record names a process that is gone, and the node abstains.
-        finish(with: RedisCommand("HSET", keyspace.bootKey, "rid", runID, "since", "0")) { value in
+        var write = RedisCommand("HSET", keyspace.bootKey, "rid", runID, "since", "0")
+        if node.isDurable { for word in ["durable", runID] { write.append(word) } }
+        finish(with: write) { value in
             if case .integer = value { .initialized } else { nil }
         }
     }

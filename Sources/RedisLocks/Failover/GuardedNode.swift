@@ -3,10 +3,10 @@ import Reactor
 
 /// A master under the failover guard. Replicas confirm its grants and renewals, and each acquire names the term in
 /// which it may be granted.
-package final class GuardedNode: MasterNode {
+package final class GuardedNode: NodeDecorator {
     package var onEvent: ((NodeEvent) -> Void)?
+    package let node: any MasterNode
 
-    private let node: any MasterNode
     private let master: any ReplicatedMaster
     private let rules: TermRules
     private let confirmer: Confirmer
@@ -51,7 +51,7 @@ package final class GuardedNode: MasterNode {
         case .release(let names, _, _): release(request, of: names.count, isAsking, deadline, completion)
         case .lastRun(_, forgetting: .some): write(request, isAsking, deadline, completion)
         case .look, .readQueue, .readHolder, .readOwner, .lastRun, .lastAttempt, .scan, .breakLock, .findTokens,
-            .propose, .account, .reclaim:
+            .propose, .account, .reclaim, .checkDurability:
             node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
         }
     }
@@ -177,11 +177,6 @@ package final class GuardedNode: MasterNode {
 
     // MARK: Forwarding to the node
 
-    package var label: String { node.label }
-    package var isDurable: Bool { node.isDurable }
-    package var isCluster: Bool? { node.isCluster }
-    package var roundTrip: RoundTrip? { node.roundTrip }
-
     package var isWanted: () -> Bool {
         get { node.isWanted }
         set {
@@ -190,16 +185,7 @@ package final class GuardedNode: MasterNode {
         }
     }
 
-    package var onChange: ((NodeChange) -> Void)? {
-        get { node.onChange }
-        set { node.onChange = newValue }
-    }
-
     package func guardStatus(of name: LockName?) -> GuardStatus? { terms.status }
-    package func hurry() { node.hurry() }
-    package func setWatched(_ isWatched: Bool) { node.setWatched(isWatched) }
-    package func isWatching(_ name: LockName) -> Bool { node.isWatching(name) }
-    package func checkSilence(within wait: Duration, until end: Instant) { node.checkSilence(within: wait, until: end) }
 
     package func close(deadline: Instant, completion: @escaping () -> Void) {
         terms.close()

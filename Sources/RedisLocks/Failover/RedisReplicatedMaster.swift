@@ -23,7 +23,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
         locator = TermsKeyLocator(shard, keyspace: node.keyspace, timers: reactor)
     }
 
-    var silence: NodeOutcome { node.silence }
+    var silence: NodeOutcome { node.explainer.silence }
     var doubt: String? { node.sentinel?.doubt }
     var connectionNumber: UInt64 { node.connection.generation }
 

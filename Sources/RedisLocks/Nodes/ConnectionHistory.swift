@@ -9,19 +9,19 @@ struct ConnectionHistory {
     private(set) var outage: RedisError?
     private var wasReady: Bool = false
     private var isReportedUnreachable: Bool = false
-    private var reportedCaveats: [String] = []
+    private var reportedLimitations: [NodeEvent] = []
     /// The last refusal that was logged: later requests try the node again, and are refused for the same reason.
     private var reportedRefusal: String?
 
-    mutating func connected(to location: String, caveats: [String]) -> [NodeEvent] {
-        let news: [String] = caveats.filter { !reportedCaveats.contains($0) }
-        reportedCaveats = caveats
+    mutating func connected(to location: String, limitations: [NodeEvent]) -> [NodeEvent] {
+        let news: [NodeEvent] = limitations.filter { !reportedLimitations.contains($0) }
+        reportedLimitations = limitations
         reportedRefusal = nil
         outage = nil
         lastReached = location
         wasReady = true
         isReportedUnreachable = false
-        return [.connected] + news.map(NodeEvent.caveat)
+        return [.connected] + news
     }
 
     /// Records any health but `ready`.

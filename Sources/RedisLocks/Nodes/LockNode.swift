@@ -124,6 +124,10 @@ package enum NodeEvent: Sendable, Equatable {
     case loginFailed(String)
     /// The node is usable, with the limitation that the text describes.
     case caveat(String)
+    /// The node is used although it keeps a guard from working, as the text describes.
+    case gap(String)
+    /// A connected server has begun to allow eviction, so it is asked for no new locks.
+    case evicts(String)
     /// The node sends no change notifications, so waiters poll.
     case watchFailed(String)
     /// The node sends notifications again after a failure.
@@ -134,7 +138,7 @@ package enum NodeEvent: Sendable, Equatable {
     case guardStatus(GuardStatus)
     /// Too few replicas have confirmed a batch of writes of this master.
     case unconfirmed(String?)
-    /// The automatic restart guard has found a server process pausing for the first time.
+    /// The restart guard has found a server process pausing for the first time.
     case paused(RestartPause)
     /// That guard has read the boot record, which has this pause or none.
     case pauseRead(RestartPause?)

@@ -119,11 +119,18 @@ struct NodeFactory: Sendable {
         } catch {
             preconditionFailure("Settings that were checked are refused: \(error)")
         }
-        if let pauseRules {
-            let server = RedisRestartableServer(node, takesLocks: configuration.takesLocks)
-            return RestartAwareNode(
-                node, server, primary: server, rules: pauseRules, configuration: configuration, timers: reactor)
+        guard isSingle else { return underFailoverGuard(node, as: shard, on: reactor) }
+        let server = RedisRestartableServer(node, takesLocks: configuration.takesLocks)
+        let restartAware: RestartAwareNode? = pauseRules.map {
+            RestartAwareNode(node, server, primary: server, rules: $0, configuration: configuration, timers: reactor)
         }
+        let guarded: any MasterNode = restartAware ?? underFailoverGuard(node, as: shard, on: reactor)
+        return WriteBackNode.wrapping(guarded, server, configuration: configuration, timers: reactor)
+    }
+
+    private func underFailoverGuard(
+        _ node: RedisLockNode, as shard: TermsKeyLocator.Shard?, on reactor: Reactor
+    ) -> any MasterNode {
         guard let rules else { return node }
         let replicated = RedisReplicatedMaster(node, rules: rules, shard: shard, reactor: reactor)
         return GuardedNode(

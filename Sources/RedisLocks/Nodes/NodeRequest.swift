@@ -41,6 +41,8 @@ package enum NodeRequest: Sendable, Equatable {
     case ping
     /// Answers `pong` if the failover guard has what it needs.
     case checkReplicas
+    /// Finds out whether the server is declared durable, or shows that it syncs every write.
+    case checkDurability
 }
 
 /// The arguments of ACQUIRE. Times in ms.

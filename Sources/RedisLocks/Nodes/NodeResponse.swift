@@ -11,6 +11,7 @@ package enum NodeResponse: Sendable, Equatable {
     var lastRun: LockStatus.Run? { if case .reply(.lastRun(let run)) = self { run } else { nil } }
     var lastAttempt: RunAttempt? { if case .reply(.lastAttempt(let attempt)) = self { attempt } else { nil } }
     var account: JobAccount? { if case .reply(.account(let account)) = self { account } else { nil } }
+    var durability: Bool? { if case .reply(.durability(let isDurable)) = self { isDurable } else { nil } }
     var scan: KeyScan? { if case .reply(.scanned(let scan)) = self { scan } else { nil } }
 
     /// The answer to `findTokens` that shows best that the nodes are in use; `nil` if none does.
@@ -89,6 +90,7 @@ package enum NodeReply: Sendable, Equatable {
     /// What `inspect` saw. `remaining` in ms; `nil` for a key without expiry.
     indirect case inspected(Inspection)
     case pong
+    case durability(Bool)
     /// The boot record is written.
     case initialized
     /// The node has voted before, as this key with fencing tokens shows.
@@ -128,8 +130,10 @@ package struct Inspection: Sendable, Equatable {
     /// The node's wall clock.
     package var now: Int64
     package var guardStatus: GuardStatus?
-    /// What is left of the automatic restart guard's pause.
+    /// What is left of the restart guard's pause.
     var pause: Duration?
+    /// See ``NodeEvent/gap(_:)``.
+    var gaps: [String] = []
 
     package init(isHeld: Bool, remaining: Int64?, fence: Int64?, since: Int64? = nil, now: Int64 = 0) {
         self.isHeld = isHeld

@@ -26,6 +26,10 @@ final class RedisLockNode: MasterNode {
     let fixedTimers: FixedTimers
     private var readySince: Instant
     let roleCheck: RoleCheck
+    /// `nil` if eviction is accepted.
+    private let evictionWatch: EvictionWatch?
+    /// Whether this client acquires locks. Others only look at the server, or release and break locks.
+    let acquires: Bool
     private var history: ConnectionHistory = ConnectionHistory()
     let connectionConfiguration: RedisConfiguration
     /// How long a release may stay unanswered once sent. A clean-up release may wait a whole ttl for a connection, but
@@ -73,6 +77,10 @@ final class RedisLockNode: MasterNode {
         connection = try RedisConnection(
             url: identity.url, configuration: settings, reactor: reactor, preamble: preamble)
         roleCheck = RoleCheck(connection, server: server, label: label, fixedTimers: fixedTimers, reactor: reactor)
+        acquires = configuration.takesLocks && configuration.recordsTerms
+        let watch = EvictionWatch(connection, label: label, fixedTimers: fixedTimers, reactor: reactor)
+        evictionWatch = configuration.unsafeAllowEviction ? nil : watch
+        watch.onRefusal = { [weak self] in self?.onEvent?(.evicts($0)) }
         if configuration.batchesRequests { batcher = RequestBatcher(self, isGuarded: isGuarded) }
         connection.onHealthChange = { health in self.healthChanged(health) }
         sentinel?.onSwitch = { reason in
@@ -84,6 +92,10 @@ final class RedisLockNode: MasterNode {
     // MARK: Requests
 
     func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
+        // Holders keep renewing, so that running work can end in order.
+        if let refusal = evictionWatch?.refusal, case .acquire = request {
+            return reactor.atEndOfIteration { completion(.failure(refusal), nil) }
+        }
         if batcher?.add(request, deadline: deadline, completion: completion) == true { return }
         batcher?.flush()
         sendAlone(request, isAsking: isAsking, deadline: deadline, completion: completion)
@@ -135,6 +147,7 @@ final class RedisLockNode: MasterNode {
             admin.account(of: name, writing: account, keeping: retention, isAsking: isAsking)
         case .lastRun(let name, let occurrence): admin.lastRun(of: name, forgetting: occurrence, isAsking: isAsking)
         case .scan(let prefix): admin.scan(for: prefix)
+        case .checkDurability: admin.checkDurability()
         case .findTokens: admin.findTokens()
         case .initialize(let isForced): admin.initialize(isForced: isForced)
         case .breakLock(let name): admin.breakLock(name, isAsking: isAsking)
@@ -319,6 +332,7 @@ final class RedisLockNode: MasterNode {
 
     func close(deadline: Instant, completion: @escaping () -> Void) {
         isClosed = true
+        evictionWatch?.stop()
         batcher.take()?.close()
         wakeChannel.take()?.closeNow()
         watch?.closeNow()
@@ -335,18 +349,23 @@ final class RedisLockNode: MasterNode {
         if server.isKnown { isCluster = server.facts.isCluster }
         if health == .ready { watch?.commandsAreReady() } else { watch?.commandsAreGone() }
         guard health == .ready else {
+            evictionWatch?.stop()
             if let event = history.changed(to: health) { onEvent?(event) }
             return
         }
         wakeChannel?.commandsAreReady()
         acceptsClaims = true
         roleCheck.connected()
+        if acquires, !isClosed, server.facts.info.eviction != .unknown { evictionWatch?.start() }
         readySince = reactor.now
         process = server.facts.process(at: readySince)
         let coversRestarts: Bool = isRestartAware && !server.facts.runID.isEmpty && isCluster != true
         let caveats: [String] = server.facts.caveats(isGuarded: isGuarded || coversRestarts)
-        for event in history.connected(to: connection.location, caveats: caveats) { onEvent?(event) }
+        let limitations: [NodeEvent] = caveats.map(NodeEvent.caveat) + (acquires ? gaps.map(NodeEvent.gap) : [])
+        for event in history.connected(to: connection.location, limitations: limitations) { onEvent?(event) }
     }
+
+    var gaps: [String] { server.facts.gaps(checksEviction: evictionWatch != nil, checksRestarts: isRestartAware) }
 
     var probeDeadline: Instant { reactor.now + fixedTimers.checkTimeout }
 
@@ -367,40 +386,11 @@ final class RedisLockNode: MasterNode {
             return .failure(.nonsense)
         case .failure(let error):
             sentinel?.refresh()
-            return .failure(NodeFailure(NodeFailure.Effect(error.outcome), outcome(of: error)))
+            return .failure(NodeFailure(NodeFailure.Effect(error.outcome), explainer.outcome(of: error)))
         }
     }
 
-    private func outcome(of error: RedisError) -> NodeOutcome {
-        let cause: NodeOutcome.Cause? = NodeOutcome.Cause(error)
-        switch error.code {
-        case .authenticationFailed, .refused, .invalidURL, .unsupportedTLS, .insecureCredentials, .unsupportedCommand:
-            return .refused(error.message, cause)
-        case .timedOut: return silence
-        case .connectFailed, .connectTimedOut, .resolutionFailed:
-            return .unreachable(withAnnouncer(error.message), cause)
-        default: return .unreachable(error.message, cause)
-        }
-    }
-
-    /// What to report of a request that got no answer. "No answer in time" would hide that there is no connection, and why.
-    var silence: NodeOutcome {
-        if let outage = history.outage { return .unreachable(withAnnouncer(outage.message), NodeOutcome.Cause(outage)) }
-        if connection.location != history.lastReached, let disagreement = sentinel?.disagreement {
-            return .unreachable("\(connection.location) does not answer. \(disagreement)")
-        }
-        return announcer == nil ? .timedOut : .unreachable(withAnnouncer("\(connection.location) does not answer."))
-    }
-
-    /// Who has announced the present address, if nothing has ever answered there.
-    private var announcer: Announcer? {
-        guard connection.location != history.lastReached else { return nil }
-        if identity.isShard { return .cluster }
-        guard let sentinel, sentinel.knowsMaster, sentinel.disagreement == nil else { return nil }
-        return .sentinels
-    }
-
-    private func withAnnouncer(_ reason: String) -> String {
-        announcer.map { "\(reason) \($0.advice(about: connection.location))" } ?? reason
+    var explainer: FailureExplainer {
+        FailureExplainer(history: history, location: connection.location, sentinel: sentinel, isShard: identity.isShard)
     }
 }

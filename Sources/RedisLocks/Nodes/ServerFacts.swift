@@ -50,14 +50,23 @@ struct ServerFacts: Equatable {
         if hasAppendOnlyFile == false, !isGuarded {
             caveats.append("has no append-only file: after a restart, it may grant a lock that is still held")
         }
-        if info.eviction == .unknown {
-            caveats.append(
-                "does not report in INFO whether it may evict keys: make sure of `maxmemory-policy noeviction`")
-        }
-        if runID.isEmpty {
-            caveats.append("does not report its run_id in INFO, so this client cannot notice a restart")
-        }
         return caveats
+    }
+
+    /// What the server hides, although a check that this client makes needs it.
+    func gaps(checksEviction: Bool, checksRestarts: Bool) -> [String] {
+        var gaps: [String] = []
+        if checksEviction, info.eviction == .unknown {
+            gaps.append(
+                "does not report in INFO whether it may evict keys, including locks; make sure of "
+                    + "`maxmemory-policy noeviction`")
+        }
+        if checksRestarts, runID.isEmpty {
+            gaps.append(
+                "does not report its run_id in INFO, so this client cannot notice a restart; allow INFO, or let your "
+                    + "store check fencing tokens")
+        }
+        return gaps
     }
 
     /// Whether a flaw may pass without anybody changing a setting: during a failover an address may lead to a replica,
@@ -76,20 +85,20 @@ struct ServerFacts: Equatable {
                 "does not report its run_id, which Redlock and the restart guard need to identify a server; "
                 + "allow INFO, or use one node without `restartGuard = .on`"
         }
-        if let major = version.split(separator: ".").first.flatMap({ Int($0) }), major < 5 {
+        if info.isOlder(than: 5, 0) {
             return "is Redis \(version); 5.0 or later is needed, 6.2 or later recommended"
         }
         if let role = info.role, role != "master" { return "is a \(role), not a master; connect to the master" }
-        if case .possible(let settings) = info.eviction, !allowsEviction {
-            return
-                "may evict keys (\(settings)), including locks and fencing tokens; set "
-                + "`maxmemory-policy noeviction`, or set `unsafeAllowEviction` and accept that a lock may have "
-                + "two holders"
-        }
+        if case .possible(let settings) = info.eviction, !allowsEviction { return Self.flaw(ofEviction: settings) }
         if isDurable && hasAppendOnlyFile == false {
             return "is declared durable, but has no append-only file; set `appendonly yes` and `appendfsync always`"
         }
         return nil
+    }
+
+    static func flaw(ofEviction settings: String) -> String {
+        "may evict keys (\(settings)), including locks and fencing tokens; set `maxmemory-policy noeviction`, or set "
+            + "`unsafeAllowEviction` and accept that a lock may have two holders"
     }
 }
 

@@ -117,7 +117,7 @@ extension LockError {
         return LockError.outage("The lock \(names.quoted) was not granted: \(reason)", names: names, nodes: reports)
     }
 
-    /// Explains the automatic restart guard's pause.
+    /// Explains a single server's pause.
     private static func pause(_ report: NodeReport, _ pause: RestartPause?) -> String? {
         guard case .quarantined = report.outcome else { return nil }
         let sentence: String = "\(report); try again then."

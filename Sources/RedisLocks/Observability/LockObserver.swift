@@ -160,10 +160,13 @@ final class LockObserver: Sendable {
             logger.notice("Lock node disconnected", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .unreachable(let reason)):
             logger.warning("Lock node cannot be reached", metadata: ["node": "\(node)", "reason": "\(reason)"])
-        case .node(let node, .refused(let reason)), .node(let node, .loginFailed(let reason)):
+        case .node(let node, .refused(let reason)), .node(let node, .loginFailed(let reason)),
+            .node(let node, .evicts(let reason)):
             logger.error("Lock node refused", metadata: ["node": "\(node)", "reason": "\(reason)"])
         case .node(let node, .caveat(let caveat)):
             logger.notice("Lock node with a caveat", metadata: ["node": "\(node)", "caveat": "\(caveat)"])
+        case .node(let node, .gap(let gap)):
+            logger.warning("Lock node is not fully guarded", metadata: ["node": "\(node)", "reason": "\(gap)"])
         case .node(let node, .watchFailed(let reason)):
             metrics.watchFailed(at: node).increment()
             logger.notice(

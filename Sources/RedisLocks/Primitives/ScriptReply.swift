@@ -154,10 +154,14 @@ enum ScriptReply {
     }
 
     /// The replies to PTTL (-2 means no key, -1 no expiry), the last token, HMGET of the boot record, and TIME.
-    static func inspection(_ values: [RedisValue], runID: String, isDurable: Bool) -> Inspection? {
+    ///
+    /// - Parameter believesRecord: whether the server also counts as durable if another client has declared it so.
+    static func inspection(_ values: [RedisValue], runID: String, isDurable: Bool, believesRecord: Bool) -> Inspection?
+    {
         guard values.count == 4, case .integer(let remaining) = values[0], remaining >= -2,
-            let boot = values[2].array, boot.count == 3, let time = time(values[3])
+            let boot = values[2].array, boot.count == 4, let time = time(values[3])
         else { return nil }
+        let isDurable: Bool = isDurable || believesRecord && boot[3].string == boot[0].string
         // The `kept` field shows that other clients treat this process as durable, even if this client does not.
         let isKnown = [boot[0].string, boot[2].string].contains(runID) || (isDurable && boot[0].string != nil)
         let since: Int64? = boot[1].integer.flatMap { plausibleTimes.contains($0) || $0 == 0 ? $0 : nil }

@@ -34,7 +34,7 @@ final class NodeGroup {
     private(set) var health: NodeHealth
     private(set) var clocks: ClockMonitor
     var onReady: () -> Void = {}
-    /// Both are called only for a single server under the automatic restart guard.
+    /// Both are called only for a single server under the restart guard.
     var onDisconnect: () -> Void = {}
     var onPossibleLoss: () -> Void = {}
     /// Identifies that server's present process; `nil` for other nodes.

@@ -36,9 +36,9 @@ package struct PauseRules: Sendable {
     private let usualLifetime: Int64
     private let driftFactor: Double
 
-    /// `nil` unless the restart guard is automatic. The caller rules out Redlock and the failover guard.
+    /// `nil` if the restart guard is off. The caller rules out Redlock and the failover guard.
     package init?(_ configuration: RedisLocks.Configuration) {
-        guard configuration.restartGuard == .automatic else { return nil }
+        guard configuration.restartGuard != .unsafeOff else { return nil }
         writes = configuration.takesLocks
         usualLifetime = min(configuration.ttl + configuration.expiryGrace, configuration.maximumTTL).milliseconds
         driftFactor = configuration.driftFactor

@@ -2,8 +2,6 @@ import Reactor
 
 /// Routes events to a ``ProcessCheckStateMachine``, and performs what it decides.
 final class ProcessCheck {
-    private static let retryInterval: Duration = .milliseconds(200)
-
     private(set) var machine: ProcessCheckStateMachine
     /// Called after each reading of the record.
     var onView: () -> Void = {}
@@ -11,13 +9,13 @@ final class ProcessCheck {
     private let server: any RestartableServer
     private let timers: any TimerScheduler
     private let timeout: Duration
-    private var waiters: [(NodeFailure?) -> Void] = []
-    private var retry: TimerID?
+    private let pending: PendingCheck
 
     init(_ server: any RestartableServer, rules: PauseRules, timers: any TimerScheduler, timeout: Duration) {
         self.server = server
         self.timers = timers
         self.timeout = timeout
+        pending = PendingCheck(timers: timers)
         machine = ProcessCheckStateMachine(rules, at: timers.now)
     }
 
@@ -37,18 +35,13 @@ final class ProcessCheck {
     /// Waits for the check of the present process, and for any exchange under way. At `deadline`, it completes without
     /// a failure.
     func wait(until deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
-        waiters.append(timers.once(by: deadline, or: nil, completion))
+        pending.add(until: deadline, completion: completion)
         handle(.checkWanted)
-    }
-
-    func remember(_ response: NodeResponse, to request: NodeRequest) {
-        noticeHandshake()
-        if case .reply(let reply) = response { machine.remember(reply, to: request) }
     }
 
     func close() {
         drive(.disconnected)
-        if let retry = retry.take() { timers.cancel(retry) }
+        pending.cancelRetry()
     }
 
     /// A response may come on a connection whose handshake has not been reported yet.
@@ -66,22 +59,9 @@ final class ProcessCheck {
         case .exchange(let change): server.exchangeRecord(change, deadline: deadline) { self.handle(.exchanged($0)) }
         case .ask(.isDurable): server.checkDurability(deadline: deadline) { self.handle(.answered($0)) }
         case .ask(.wasFlushed): server.checkFlush(deadline: deadline) { self.handle(.answered($0)) }
-        case .restore(let jobs):
-            for job in jobs { server.restore(job, deadline: deadline) { self.handle(.restored($0)) } }
         case .publishView: onView()
-        case .planRetry: planRetry()
-        case .finish(let failure):
-            let waiting: [(NodeFailure?) -> Void] = waiters
-            waiters = []
-            for waiter in waiting { waiter(failure) }
-        }
-    }
-
-    private func planRetry() {
-        guard retry == nil else { return }
-        retry = timers.schedule(at: timers.now + Self.retryInterval) { [weak self] in
-            self?.retry = nil
-            self?.handle(.retryTimerFired)
+        case .planRetry(let delay): pending.planRetry(after: delay) { [weak self] in self?.handle(.retryTimerFired) }
+        case .finish(let failure): pending.finish(failure)
         }
     }
 }

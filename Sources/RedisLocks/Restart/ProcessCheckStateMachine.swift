@@ -1,6 +1,6 @@
 import Reactor
 
-/// Brings each new server process up to date before this client relies on it: first the boot record, then the jobs.
+/// Brings the boot record of each new server process up to date before this client relies on that process.
 ///
 /// It also updates the record when a lease has a lifetime that the record lacks.
 struct ProcessCheckStateMachine {
@@ -9,15 +9,6 @@ struct ProcessCheckStateMachine {
         /// The record is being read or written. `writes` counts the writes since the machine was last idle.
         case exchanging(writes: Int)
         case asking(Question, of: ServerProcess.ID, writes: Int)
-        case restoring(Restoration)
-    }
-
-    /// The write-back of the jobs' records.
-    struct Restoration: Equatable {
-        let process: ServerProcess.ID
-        var unanswered: Int
-        var outage: NodeFailure?
-        var isExchangeDue: Bool = false
     }
 
     /// What the rules may need to know about a process. That is rare, so a handshake does not ask.
@@ -39,16 +30,15 @@ struct ProcessCheckStateMachine {
         case initialized
         case retryTimerFired
         case exchanged(Result<BootRecord.Reading, NodeFailure>)
-        case answered(Bool)
-        case restored(NodeFailure?)
+        /// `nil` if the server has not responded.
+        case answered(Bool?)
     }
 
     enum Action: Equatable {
         case exchange(BootRecord.Change?)
         case ask(Question)
-        case restore([RememberedJob])
         case publishView
-        case planRetry
+        case planRetry(Duration)
         /// Answer all waiting callers.
         case finish(NodeFailure?)
     }
@@ -69,14 +59,18 @@ struct ProcessCheckStateMachine {
         let known: BootRecord?
         let lastResponse: Instant?
         var answers: [Question: Bool] = [:]
+        var unansweredQuestions: Int = 0
     }
 
     /// Each further write follows one that another client has won, so this many are rare.
     private static let mostWrites: Int = 8
+    /// After this many questions without a response, the answer counts as no, and the server pauses.
+    private static let mostQuestions: Int = 3
 
     private(set) var state: State = .idle
     private(set) var view: View?
-    private(set) var jobs: JobMemory = JobMemory()
+    /// Why this client goes on without writing the record, and perhaps without reading it.
+    private(set) var refusal: NodeFailure?
     /// The process of the last handshake.
     private(set) var process: ServerProcess.ID?
     private(set) var isConnected: Bool = false
@@ -85,12 +79,12 @@ struct ProcessCheckStateMachine {
     private var handshake: Handshake?
     /// The last reading of the record, and when it arrived.
     private var stored: (reading: BootRecord.Reading, time: Instant)
-    private var isRecordRefused: Bool = false
+    private var errors: UnknownErrors = UnknownErrors()
     /// The longest lifetime that has yet to reach the server's record.
     private var unsavedLifetime: Int64 = 0
     private var mustEndPause: Bool = false
-    /// The process that has all that `jobs` has.
-    private var restored: ServerProcess.ID?
+    /// The last process whose check has ended.
+    private var checked: ServerProcess.ID?
 
     init(_ rules: PauseRules, at now: Instant) {
         self.rules = rules
@@ -98,12 +92,12 @@ struct ProcessCheckStateMachine {
     }
 
     /// Whether the process of the view has been checked. It may have been replaced since.
-    var isComplete: Bool { restored != nil && restored == view?.process }
+    var isComplete: Bool { checked != nil && checked == view?.process }
     /// Whether the process of the last handshake has been checked.
     var isCurrent: Bool { isComplete && hasCurrentView }
 
     private var hasCurrentView: Bool { view != nil && view?.process == process }
-    private var mayWrite: Bool { rules.writes && !isRecordRefused && view?.process.runID != "" }
+    private var mayWrite: Bool { rules.writes && refusal == nil && view?.process.runID != "" }
     /// Whether a write has failed that may succeed later.
     private var isBehind: Bool { mayWrite && state == .idle && (handshake != nil || unsavedLifetime > 0) }
 
@@ -132,7 +126,7 @@ struct ProcessCheckStateMachine {
             return []
         case (.checkWanted, .idle):
             guard process != nil else { return [.finish(nil)] }
-            return hasCurrentView ? restoreJobs(at: now) : refresh()
+            return hasCurrentView ? finish(nil, at: now) : refresh()
         case (.checkWanted, _): return []
         case (.refreshWanted, _): return hasCurrentView ? refresh() : []
         case (.leasing(let lifetime), _): return note(lifetime, at: now)
@@ -140,31 +134,29 @@ struct ProcessCheckStateMachine {
             mustEndPause = true
             return refresh()
         // Without a connection, the next handshake starts a check anyway.
-        case (.retryTimerFired, _): return isConnected ? refresh() : []
+        case (.retryTimerFired, _):
+            guard isConnected else { return [] }
+            if errors.areLasting, state == .idle { refusal = nil }
+            return refresh()
         case (.exchanged(.success(let reading)), .exchanging(let writes)):
             stored = (reading, now)
             return received(BootRecord(reading), writes: writes, at: now)
-        case (.exchanged(.failure(let failure)), .exchanging):
-            return failure.effect == .permanent ? continueWithoutRecord(at: now) : endExchange(failure, at: now)
+        case (.exchanged(.failure(let failure)), .exchanging(let writes)):
+            return failed(failure, wasWriting: writes > 0, at: now)
         case (.answered(let answer), .asking(let question, let asked, let writes)):
-            if handshake?.process.id == asked { handshake?.answers[question] = answer }
+            if handshake?.process.id == asked { note(answer, to: question) }
             return exchange(nil, writes: writes)
-        case (.restored(let failure), .restoring(let restoration)): return restored(restoration, failure, at: now)
-        case (.exchanged, _), (.answered, _), (.restored, _):
+        case (.exchanged, _), (.answered, _):
             preconditionFailure("A check that is \(state) gets a response that it has not asked for.")
         }
-    }
-
-    /// What an unchecked process says must not replace what we remember.
-    mutating func remember(_ reply: NodeReply, to request: NodeRequest) {
-        if rules.writes, isCurrent { jobs.note(reply, to: request) }
     }
 
     private mutating func connected(to process: ServerProcess, lastResponse: Instant?, at now: Instant) -> [Action] {
         self.process = process.id
         isConnected = true
-        isRecordRefused = false
+        (refusal, errors) = (nil, UnknownErrors())
         if handshake?.process.id != process.id {
+            mustEndPause = false
             handshake = Handshake(process: process, time: now, known: view?.record, lastResponse: lastResponse)
         }
         return refresh()
@@ -182,16 +174,7 @@ struct ProcessCheckStateMachine {
     // MARK: The record
 
     /// An exchange that is under way will see all that has happened meanwhile.
-    private mutating func refresh() -> [Action] {
-        switch state {
-        case .idle: return exchange(nil, writes: 0)
-        case .exchanging, .asking: return []
-        case .restoring(var restoration):
-            restoration.isExchangeDue = true
-            state = .restoring(restoration)
-            return []
-        }
-    }
+    private mutating func refresh() -> [Action] { state == .idle ? exchange(nil, writes: 0) : [] }
 
     private mutating func exchange(_ change: BootRecord.Change?, writes: Int) -> [Action] {
         state = .exchanging(writes: writes)
@@ -199,6 +182,7 @@ struct ProcessCheckStateMachine {
     }
 
     private mutating func received(_ found: BootRecord?, writes: Int, at now: Instant) -> [Action] {
+        guard refusal == nil else { return continueAlone(found: found, isReadable: true, at: now) }
         guard let process else { return endExchange(.nonsense, at: now) }
         if let question = openQuestion(found) {
             state = .asking(question, of: process, writes: writes)
@@ -210,6 +194,7 @@ struct ProcessCheckStateMachine {
         let isStored: Bool = record.remainingPause(at: time) == found?.remainingPause(at: time)
         view = View(record: record, isStored: isStored, process: process)
         guard record != found else { return settle(at: now) }
+        if !mayWrite { errors = UnknownErrors() }
         guard mayWrite, writes < Self.mostWrites else { return endExchange(nil, at: now) }
         return exchange(record.change(from: stored.reading), writes: writes + 1)
     }
@@ -222,6 +207,14 @@ struct ProcessCheckStateMachine {
         return nil
     }
 
+    private mutating func note(_ answer: Bool?, to question: Question) {
+        guard var handshake else { return }
+        if answer == nil { handshake.unansweredQuestions += 1 }
+        let isLastTry: Bool = handshake.unansweredQuestions >= Self.mostQuestions
+        handshake.answers[question] = isLastTry ? answer == true : answer
+        self.handshake = handshake
+    }
+
     private func decide(_ found: BootRecord?, for process: ServerProcess.ID, at time: Int64) -> BootRecord {
         // Only a handshake is evidence. Without one, a missing record means a flush.
         var record: BootRecord = found ?? BootRecord(process: process, origin: .new, contact: time)
@@ -229,7 +222,7 @@ struct ProcessCheckStateMachine {
             let encounter = PauseRules.Encounter(
                 process: process, contact: serverTime(of: handshake.time),
                 started: handshake.process.started.map(serverTime), isDurable: handshake.answers[.isDurable] == true,
-                wasFlushed: handshake.answers[.wasFlushed] == true, sharesRecord: !isRecordRefused,
+                wasFlushed: handshake.answers[.wasFlushed] == true, sharesRecord: refusal == nil,
                 known: handshake.known, lastResponse: handshake.lastResponse.map(serverTime))
             record = rules.record(after: encounter, stored: found, at: time)
         }
@@ -237,54 +230,50 @@ struct ProcessCheckStateMachine {
         return record
     }
 
-    /// A user who may not read or write the record pauses only for what this client has seen itself.
-    private mutating func continueWithoutRecord(at now: Instant) -> [Action] {
+    private mutating func failed(_ failure: NodeFailure, wasWriting: Bool, at now: Instant) -> [Action] {
+        if failure.isUnknownError {
+            errors.add()
+            guard errors.areLasting else { return exchange(nil, writes: 0) }
+        } else {
+            guard failure.effect == .permanent else { return endExchange(failure, at: now) }
+            errors = UnknownErrors()
+        }
+        refusal = failure
+        // A user who may only read the record can still honor the pauses of others.
+        return wasWriting ? exchange(nil, writes: 0) : continueAlone(found: nil, isReadable: false, at: now)
+    }
+
+    /// A client that cannot write the record starts a pause only for what it has seen itself, and only for itself.
+    /// It keeps the handshake, so that a later write can share that pause.
+    private mutating func continueAlone(found: BootRecord?, isReadable: Bool, at now: Instant) -> [Action] {
         guard let process else { return endExchange(.nonsense, at: now) }
-        isRecordRefused = true
+        let time: Int64 = serverTime(of: now)
         let own: BootRecord? = handshake.map(\.known) ?? view?.record
-        let isOfThisProcess: Bool = own.map { !process.succeeds($0.process) } ?? false
-        let record: BootRecord = decide(isOfThisProcess ? own : nil, for: process, at: serverTime(of: now))
-        view = View(record: record, isStored: false, process: process)
-        return settle(at: now)
+        let base: BootRecord? = [found, own].compactMap(\.self).first { !process.succeeds($0.process) }
+        var record: BootRecord = decide(base, for: process, at: time)
+        record.lifetimes.add(unsavedLifetime, at: time)
+        let isStored: Bool = isReadable && record.remainingPause(at: time) == found?.remainingPause(at: time)
+        view = View(record: record, isStored: isStored, process: process)
+        return endExchange(nil, at: now)
     }
 
     private mutating func settle(at now: Instant) -> [Action] {
-        (handshake, unsavedLifetime, mustEndPause) = (nil, 0, false)
+        (handshake, unsavedLifetime, mustEndPause, errors) = (nil, 0, false, UnknownErrors())
         return endExchange(nil, at: now)
     }
 
     /// A failed write stops no lock, because the view then enforces the pause.
     private mutating func endExchange(_ failure: NodeFailure?, at now: Instant) -> [Action] {
-        hasCurrentView ? [.publishView] + restoreJobs(at: now) : finish(failure, at: now)
-    }
-
-    // MARK: The jobs
-
-    private mutating func restoreJobs(at now: Instant) -> [Action] {
-        guard !isComplete, let process = view?.process else { return finish(nil, at: now) }
-        let remembered: [RememberedJob] = jobs.all
-        guard !remembered.isEmpty else {
-            restored = process
-            return finish(nil, at: now)
-        }
-        state = .restoring(Restoration(process: process, unanswered: remembered.count))
-        return [.restore(remembered)]
-    }
-
-    private mutating func restored(_ restoration: Restoration, _ failure: NodeFailure?, at now: Instant) -> [Action] {
-        var restoration: Restoration = restoration
-        restoration.unanswered -= 1
-        if failure?.effect != .permanent { restoration.outage = restoration.outage ?? failure }
-        state = .restoring(restoration)
-        guard restoration.unanswered == 0 else { return [] }
-        if restoration.outage == nil { restored = restoration.process }
-        return restoration.isExchangeDue ? exchange(nil, writes: 0) : finish(restoration.outage, at: now)
+        guard hasCurrentView else { return finish(failure, at: now) }
+        checked = process
+        return [.publishView] + finish(nil, at: now)
     }
 
     /// Other clients depend on what this one knows, so it tries again even if it asks for no lock itself.
     private mutating func finish(_ failure: NodeFailure?, at now: Instant) -> [Action] {
         state = .idle
-        let isUnfinished: Bool = !isCurrent || hasUnsharedPause(at: now)
-        return isConnected && isUnfinished ? [.planRetry, .finish(failure)] : [.finish(failure)]
+        let isUnfinished: Bool = !isCurrent || hasUnsharedPause(at: now) || errors.areLasting
+        guard isConnected, isUnfinished else { return [.finish(failure)] }
+        return [.planRetry(errors.retryDelay), .finish(failure)]
     }
 }

@@ -1,7 +1,7 @@
 import Hiredis
 import Reactor
 
-/// The automatic restart guard's commands, on the connection of one ``RedisLockNode``.
+/// The restart guard's commands, on the connection of one ``RedisLockNode``.
 final class RedisRestartableServer: RestartableServer, WatchedPrimary {
     static let recordScript = RedisScript(source: LockScripts.bootRecord)
     private static let restoreScript = RedisScript(source: LockScripts.restoreJob)
@@ -64,38 +64,31 @@ final class RedisRestartableServer: RestartableServer, WatchedPrimary {
             Self.restoreScript, keys: [Keyspace.occurrenceKey(of: job.name), Keyspace.attemptKey(of: job.name)],
             arguments: [job.run ?? "", job.attempt?.record ?? "", "\(job.retention)"])
         node.connection.evaluate(call, deadline: deadline) { [self] result in
-            completion(node.response(to: result) { _ in .pong }.failure)
+            if case .failure(let failure) = reply(result) { completion(failure) } else { completion(nil) }
         }
     }
 
-    func checkDurability(deadline: Instant, completion: @escaping (Bool) -> Void) {
-        guard !node.isDurable, facts.hasAppendOnlyFile == true else {
-            return node.reactor.atEndOfIteration { [node] in completion(node.isDurable) }
-        }
-        node.connection.submit(RedisCommand("CONFIG", "GET", "*appendfsync*"), deadline: deadline) { result in
-            let words: [String] = ((try? result.get())?.array ?? []).compactMap(\.string)
-            let settings: [String] = zip(words, words.dropFirst()).map { "\($0) \($1)" }
-            completion(settings.contains("appendfsync always") && !settings.contains("no-appendfsync-on-rewrite yes"))
-        }
+    func checkDurability(deadline: Instant, completion: @escaping (Bool?) -> Void) {
+        node.send(.checkDurability, deadline: deadline) { (response: NodeResponse) in completion(response.durability) }
     }
 
-    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void) {
+    func checkFlush(deadline: Instant, completion: @escaping (Bool?) -> Void) {
         node.connection.submit(RedisCommand("INFO", "commandstats"), deadline: deadline) { result in
-            let info = ServerInfo([(try? result.get()) ?? .null])
+            guard let reply = try? result.get(), reply.serverError?.outcome != .notApplied else {
+                return completion(nil)
+            }
+            let info = ServerInfo([reply])
             completion(["cmdstat_flushall", "cmdstat_flushdb"].contains { info[$0]?.hasPrefix("calls=0,") == false })
         }
     }
 
-    /// An error that we do not know is lasting here, because locks must not depend on the record.
     private func reply(_ result: Result<RedisValue, RedisError>) -> Result<RedisValue, NodeFailure> {
         guard var failure = node.response(to: result, { _ in .pong }).failure else {
             return result.mapError { _ in .nonsense }
         }
-        if case .success(.error(let error)) = result {
-            if error.outcome == .ambiguous || failure.redirection != nil { failure.effect = .permanent }
-        } else {
-            failure.effect = .notApplied
-        }
+        // A refused connection says nothing about the records, and a redirection cannot be followed here.
+        if case .failure = result { failure.effect = .notApplied }
+        if failure.redirection != nil { failure.effect = .permanent }
         return .failure(failure)
     }
 
@@ -125,7 +118,7 @@ extension ReplicationReading {
     fileprivate init?(_ info: ServerInfo) {
         guard let role = info["role"] else { return nil }
         self.init(
-            isMaster: role == "master", promotion: info.promotion, hasHadReplicas: info["repl_backlog_active"] == "1",
+            isMaster: role == "master", promotion: info.promotion, hasBacklog: info["repl_backlog_active"] == "1",
             healthyReplicas: info.replicas.count { $0["state"] == "online" && ["0", "1"].contains($0["lag"] ?? "0") })
     }
 }

@@ -21,82 +21,71 @@ package struct ReplicationReading: Sendable, Equatable {
     package let isMaster: Bool
     /// See ``ServerProcess/ID/promotion``.
     package let promotion: String
-    package let hasHadReplicas: Bool
+    /// Redis keeps a backlog from its first replica or `--rdb` backup until an hour after the last, by default.
+    package let hasBacklog: Bool
     /// The replicas that are online, and do not lag.
     package let healthyReplicas: Int
 
-    package init(isMaster: Bool, promotion: String, hasHadReplicas: Bool, healthyReplicas: Int) {
+    package init(isMaster: Bool, promotion: String, hasBacklog: Bool, healthyReplicas: Int) {
         self.isMaster = isMaster
         self.promotion = promotion
-        self.hasHadReplicas = hasHadReplicas
+        self.hasBacklog = hasBacklog
         self.healthyReplicas = healthyReplicas
     }
 }
 
-/// Leaves an old primary that stays up after a failover. Its only sign of that is a replica that is gone.
+/// Leaves an old primary that stays up after a failover, as a ``ReplicaWatchStateMachine`` decides.
 final class ReplicaWatch {
     private let primary: any WatchedPrimary
-    private let fixedTimers: FixedTimers
     private let timers: any TimerScheduler
-    /// Changes with each connection, so that answers about an earlier one are ignored.
-    private var generation: Int = 0
+    private let pending: PendingCheck
+    private var machine: ReplicaWatchStateMachine
     private var timer: TimerID?
-    private var mostReplicas: Int = 0
-    private var isAskingAddress: Bool = false
 
     init(_ primary: any WatchedPrimary, fixedTimers: FixedTimers, timers: any TimerScheduler) {
         self.primary = primary
-        self.fixedTimers = fixedTimers
         self.timers = timers
+        pending = PendingCheck(timers: timers)
+        machine = ReplicaWatchStateMachine(fixedTimers)
     }
 
     func start() {
-        stop()
-        guard let reading = primary.replicationAtHandshake else { return }
-        mostReplicas = reading.healthyReplicas
-        planNext(hasHadReplicas: reading.hasHadReplicas)
+        guard let process = primary.process, let reading = primary.replicationAtHandshake else { return stop() }
+        handle(.connected(process.id, reading))
     }
 
-    func stop() {
-        generation += 1
+    func stop() { handle(.disconnected) }
+
+    /// Starts the check if it is overdue.
+    func allowsGrant() -> Bool {
+        handle(.grantWanted)
+        return machine.allowsGrants
+    }
+
+    /// Waits until an overdue check has ended, or until `deadline`.
+    func wait(until deadline: Instant, completion: @escaping () -> Void) {
+        guard !allowsGrant() else { return completion() }
+        pending.add(until: deadline) { _ in completion() }
+    }
+
+    private func handle(_ event: ReplicaWatchStateMachine.Event) {
+        for action in machine.handle(event, at: timers.now) {
+            switch action {
+            case .setTimer(let time): setTimer(at: time)
+            case .read(let epoch): primary.readReplication { self.handle(.read($0, epoch: epoch)) }
+            case .askAddress(let epoch): primary.identifyAddress { self.handle(.identified(runID: $0, epoch: epoch)) }
+            case .leave(let reason): primary.leave(because: reason)
+            case .resume: pending.finish(nil)
+            }
+        }
+    }
+
+    private func setTimer(at time: Instant?) {
         if let timer = timer.take() { timers.cancel(timer) }
-    }
-
-    private func planNext(hasHadReplicas: Bool) {
-        let interval: Duration =
-            hasHadReplicas ? fixedTimers.replicaCheckInterval : fixedTimers.replicaCheckIntervalWithoutReplicas
-        timer = timers.schedule(at: timers.now + interval) { [weak self] in self?.look(hasHadReplicas: hasHadReplicas) }
-    }
-
-    private func look(hasHadReplicas: Bool) {
-        timer = nil
-        primary.readReplication { [self, generation] reading in
-            guard generation == self.generation else { return }
-            let hasHadReplicas: Bool = hasHadReplicas || reading?.hasHadReplicas == true
-            planNext(hasHadReplicas: hasHadReplicas)
-            if hasHadReplicas { judge(reading) }
-        }
-    }
-
-    private func judge(_ reading: ReplicationReading?) {
-        guard let process = primary.process?.id else { return }
-        if let reading {
-            guard reading.isMaster else { return primary.leave(because: "is a replica now") }
-            let present = ServerProcess.ID(runID: process.runID, promotion: reading.promotion)
-            guard !present.succeeds(process) else { return primary.leave(because: "has been promoted") }
-            mostReplicas = max(mostReplicas, reading.healthyReplicas)
-        }
-        let isComplete: Bool = mostReplicas > 0 && reading?.healthyReplicas == mostReplicas
-        if !isComplete { askAddress(expecting: process.runID) }
-    }
-
-    private func askAddress(expecting runID: String) {
-        guard !isAskingAddress, !runID.isEmpty else { return }
-        isAskingAddress = true
-        primary.identifyAddress { [self, generation] found in
-            isAskingAddress = false
-            guard generation == self.generation, let found, found != runID else { return }
-            primary.leave(because: "leads to another server process now")
+        guard let time else { return }
+        timer = timers.schedule(at: time) { [weak self] in
+            self?.timer = nil
+            self?.handle(.timerFired)
         }
     }
 }

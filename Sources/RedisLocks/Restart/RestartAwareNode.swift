@@ -1,9 +1,8 @@
-import Hiredis
 import Reactor
 
-/// A single server under the automatic restart guard. It grants no lock for a while if there is evidence that a restart
-/// or a promotion may have lost leases, and lets their holders reclaim them in that time.
-package final class RestartAwareNode: MasterNode {
+/// A single server under the restart guard. It grants no lock for a while if there is evidence that a restart or a
+/// promotion may have lost leases, and lets their holders reclaim them in that time.
+package final class RestartAwareNode: NodeDecorator {
     /// What an acquire needs from the record. It is kept for a moment, because working it out costs 3 % of a lock.
     private struct Permit {
         let process: Int?
@@ -17,12 +16,14 @@ package final class RestartAwareNode: MasterNode {
     private static let pauseTolerance: Int64 = 500
 
     package var onEvent: ((NodeEvent) -> Void)?
+    package let node: any MasterNode
 
-    let node: any MasterNode
     private let server: any RestartableServer
     private let timers: any TimerScheduler
     private let check: ProcessCheck
     private let replicas: ReplicaWatch?
+    /// With `restartGuard = .on`, each acquire also asks for a quarantine, which usually outlasts the pause.
+    private let hasQuarantine: Bool
     private var view: ProcessCheckStateMachine.View? { check.machine.view }
     /// The process of the last handshake, and the last one whose pause was reported.
     private var lastProcess: ServerProcess.ID?
@@ -30,6 +31,7 @@ package final class RestartAwareNode: MasterNode {
     /// Until then, a lost connection is replaced quickly, mostly because this client may have leases.
     private var urgentUntil: Instant
     private var permit: Permit?
+    private var hasReportedRefusal: Bool = false
 
     package init(
         _ node: any MasterNode, _ server: any RestartableServer, primary: (any WatchedPrimary)?, rules: PauseRules,
@@ -38,6 +40,7 @@ package final class RestartAwareNode: MasterNode {
         self.node = node
         self.server = server
         self.timers = timers
+        hasQuarantine = configuration.restartGuard == .on
         urgentUntil = timers.now
         check = ProcessCheck(server, rules: rules, timers: timers, timeout: configuration.connectTimeout)
         replicas = primary.map { ReplicaWatch($0, fixedTimers: configuration.fixedTimers, timers: timers) }
@@ -52,15 +55,15 @@ package final class RestartAwareNode: MasterNode {
             return node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
         }
         switch request {
-        case .acquire(let request): acquire(request, deadline: deadline, completion)
+        case .acquire(let request) where !request.names.isEmpty: acquire(request, deadline: deadline, completion)
         case .extend(_, _, let lifetime, _): extend(request, by: lifetime, deadline: deadline, completion)
         case .reclaim(let request): reclaim(request, deadline: deadline, completion)
-        case .ping: ping(deadline: deadline, completion)
-        case .occurrence, .lastRun, .lastAttempt: send(forJob: request, deadline: deadline, completion)
+        case .ping: ping(by: deadline, completion) { self.check.wait(until: deadline, completion: $0) }
         case .inspect: inspect(request, deadline: deadline, completion)
         case .initialize: initialize(request, deadline: deadline, completion)
-        case .release, .raise, .propose, .align, .look, .readQueue, .readHolder, .readOwner, .account, .scan,
-            .breakLock, .findTokens, .checkReplicas:
+        // An acquire without names only starts the quarantine.
+        case .acquire, .release, .raise, .propose, .align, .look, .readQueue, .readHolder, .readOwner, .account, .scan,
+            .breakLock, .findTokens, .checkReplicas, .checkDurability, .occurrence, .lastRun, .lastAttempt:
             node.send(request, deadline: deadline, completion: completion)
         }
     }
@@ -73,12 +76,13 @@ package final class RestartAwareNode: MasterNode {
         guard let permit = permit(for: request.ttl) else { return deferAcquire(until: deadline, completion) }
         var request: AcquireRequest = request
         request.checkedProcess = permit.process
-        request.restartRule = request.ignoresPause ? .off : permit.rule
+        if !hasQuarantine { request.restartRule = request.ignoresPause ? .off : permit.rule }
         node.send(.acquire(request), deadline: deadline) { [self, lifetime = request.ttl] response, reading in
             switch response {
             case .reply(.granted): stayUrgent(for: lifetime)
             case .reply(.quarantined) where permit.process != server.process?.id.hashValue:
                 return deferAcquire(until: deadline, completion)
+            case .reply(.quarantined) where hasQuarantine: break
             case .reply(.quarantined(let remaining)) where abs(remaining - (remainingPause ?? 0)) > Self.pauseTolerance:
                 // Another client has started or lengthened the pause, and the caller's error should say why.
                 check.handle(.refreshWanted)
@@ -89,10 +93,10 @@ package final class RestartAwareNode: MasterNode {
         }
     }
 
-    /// `nil` if the acquire has to wait for the check or the delay.
+    /// `nil` if the acquire has to wait for one of the checks, or for the delay.
     private func permit(for lifetime: Int64) -> Permit? {
         if let permit, lifetime <= permit.lifetime, timers.now < permit.end { return permit }
-        guard check.machine.isComplete, remainingDelay == 0 else { return nil }
+        guard check.machine.isComplete, remainingDelay == 0, replicas?.allowsGrant() != false else { return nil }
         check.handle(.leasing(lifetime: lifetime))
         let ownPause: RestartRule? = remainingPause.map(RestartRule.ownPause)
         permit = Permit(
@@ -101,9 +105,12 @@ package final class RestartAwareNode: MasterNode {
         return permit
     }
 
-    /// The engine asks again with a new deadline, so that neither the check nor the delay uses up a request's time.
+    /// The engine asks again with a new deadline, so that neither a check nor the delay uses up a request's time.
     private func deferAcquire(until deadline: Instant, _ completion: @escaping Completion) {
-        afterCheck(deadline: deadline, completion) { [self] in completion(.reply(.deferred(remainingDelay)), nil) }
+        let respond: () -> Void = { [self] in completion(.reply(.deferred(remainingDelay)), nil) }
+        afterCheck(deadline: deadline, completion) { [replicas] in
+            replicas?.wait(until: deadline, completion: respond) ?? respond()
+        }
     }
 
     private func extend(
@@ -159,44 +166,29 @@ package final class RestartAwareNode: MasterNode {
         permit = nil
         // A test bed reports no first connection.
         if lastProcess == nil { reportProcess() }
+        if let recordGap, !hasReportedRefusal {
+            hasReportedRefusal = true
+            onEvent?(.gap(recordGap))
+        }
         let pause: RestartPause? = check.machine.pause(at: timers.now)
-        onEvent?(.pauseRead(pause))
-        guard let pause, reportedPause != view?.process else { return }
-        reportedPause = view?.process
-        onEvent?(.paused(pause))
+        let isNews: Bool = pause != nil && reportedPause != view?.process
+        if isNews { reportedPause = view?.process }
+        // Only the responses to acquires tell how long a quarantine lasts.
+        if isNews || !hasQuarantine { onEvent?(.pauseRead(pause)) }
+        if isNews, !hasQuarantine, let pause { onEvent?(.paused(pause)) }
+    }
+
+    private var recordGap: String? {
+        check.machine.refusal.map { refusal in
+            "refuses the restart guard's record, so this client may miss a pause (see "
+                + "`docs/operating/redis.md#restricted-servers`): \(refusal.outcome.phrase)"
+        }
     }
 
     // MARK: Other requests
 
-    private func ping(deadline: Instant, _ completion: @escaping Completion) {
-        node.send(.ping, deadline: deadline) { [self] response, reading in
-            guard response.failure == nil, node.isCluster != true else { return completion(response, reading) }
-            // A failure of the check is left for the first acquire to report.
-            check.wait(until: deadline) { _ in completion(response, reading) }
-        }
-    }
-
-    /// Connects, and waits for the check. `completion` gets a failure instead, which has had no effect.
     private func afterCheck(deadline: Instant, _ completion: @escaping Completion, _ next: @escaping () -> Void) {
-        let finish: (NodeFailure?) -> Void = { failure in
-            guard let failure else { return next() }
-            let effect: NodeFailure.Effect = failure.effect == .permanent ? .permanent : .notApplied
-            completion(.failure(NodeFailure(effect, failure.outcome)), nil)
-        }
-        node.send(.ping, deadline: deadline) { [self] (response: NodeResponse) in
-            guard response.failure == nil, node.isCluster != true else { return finish(response.failure) }
-            check.wait(until: deadline, completion: finish)
-        }
-    }
-
-    private func send(forJob request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
-        let send: () -> Void = { [self] in
-            node.send(request, deadline: deadline) { [self] response, reading in
-                check.remember(response, to: request)
-                completion(response, reading)
-            }
-        }
-        if check.isReady { send() } else { afterCheck(deadline: deadline, completion, send) }
+        connect(by: deadline, completion, check: { self.check.wait(until: deadline, completion: $0) }, then: next)
     }
 
     private func inspect(_ request: NodeRequest, deadline: Instant, _ completion: @escaping Completion) {
@@ -206,6 +198,7 @@ package final class RestartAwareNode: MasterNode {
             guard case .reply(.inspected(var inspection)) = response else { return completion(response, reading) }
             check.wait(until: deadline) { [self] _ in
                 inspection.pause = remainingPause.map { .milliseconds($0) }
+                if let recordGap { inspection.gaps.append(recordGap) }
                 completion(.reply(.inspected(inspection)), reading)
             }
         }
@@ -244,37 +237,9 @@ package final class RestartAwareNode: MasterNode {
         onEvent?(.reachedProcess(process.hashValue))
     }
 
-    package func writeBack(deadline: Instant, completion: @escaping () -> Void) {
-        guard !check.machine.jobs.isEmpty, !check.isReady else { return completion() }
-        ping(deadline: deadline) { _, _ in completion() }
-    }
-
     package func close(deadline: Instant, completion: @escaping () -> Void) {
         check.close()
         replicas?.stop()
         node.close(deadline: deadline, completion: completion)
     }
-
-    // MARK: Forwarding to the node
-
-    package var label: String { node.label }
-    package var isDurable: Bool { node.isDurable }
-    package var isCluster: Bool? { node.isCluster }
-    package var roundTrip: RoundTrip? { node.roundTrip }
-
-    /// A client that remembers jobs reconnects even while it is idle, because a new process may need their records.
-    package var isWanted: () -> Bool {
-        get { node.isWanted }
-        set { node.isWanted = { [weak check] in newValue() || check?.machine.jobs.isEmpty == false } }
-    }
-
-    package var onChange: ((NodeChange) -> Void)? {
-        get { node.onChange }
-        set { node.onChange = newValue }
-    }
-
-    package func hurry() { node.hurry() }
-    package func setWatched(_ isWatched: Bool) { node.setWatched(isWatched) }
-    package func isWatching(_ name: LockName) -> Bool { node.isWatching(name) }
-    package func checkSilence(within wait: Duration, until end: Instant) { node.checkSilence(within: wait, until: end) }
 }

@@ -1,6 +1,6 @@
 import Reactor
 
-/// What ``RestartAwareNode`` asks of a server, besides locks.
+/// What ``RestartAwareNode`` and ``WriteBackNode`` ask of a server, besides locks.
 ///
 /// Everything goes by the connection of the server's ``MasterNode``, in order with its requests. Completions are called
 /// once, by their deadline, and not before the call has returned.
@@ -19,11 +19,12 @@ package protocol RestartableServer: AnyObject {
         _ change: BootRecord.Change?, deadline: Instant,
         completion: @escaping (Result<BootRecord.Reading, NodeFailure>) -> Void)
 
-    /// Finds out whether the server keeps every write that it has acknowledged. Answers `false` if it cannot tell.
-    func checkDurability(deadline: Instant, completion: @escaping (Bool) -> Void)
+    /// Finds out whether the server keeps every write that it has acknowledged. Answers `false` if the server does not
+    /// say, and `nil` if it does not respond.
+    func checkDurability(deadline: Instant, completion: @escaping (Bool?) -> Void)
 
-    /// Finds out whether the process has executed a flush. Answers `false` if it cannot tell.
-    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void)
+    /// Finds out whether the process has executed a flush. It answers in the same way.
+    func checkFlush(deadline: Instant, completion: @escaping (Bool?) -> Void)
 
     /// Writes a job's records back, unless the server's are later.
     func restore(_ job: RememberedJob, deadline: Instant, completion: @escaping (NodeFailure?) -> Void)

@@ -3,7 +3,7 @@
 -- KEYS  n names; where the tokens are: a sequence, or lanes; the boot record (with the guard off any key of the same slot: it is not
 --       used)
 -- ARGV  1 owner, 2 T, the last token of the block that the client proposes to each of several nodes; 0: this server issues them,
---       3 ttl ms, 4 block (1 ... 1000; 0 asks only the guard), 5 guard ms (0 = off: the boot record is neither read nor written;
+--       3 ttl ms, 4 block (1 ... 1000; 0 asks only the guard), 5 guard ms, besides any pause in the boot record (0 = off: that is neither read nor written;
 --       -1: only the pause in the boot record applies; less: the client knows of a pause of that many ms, and the record is not read),
 --       6 run_id of this server process, 7 durable (0 or 1: the server writes with appendfsync always),
 --       8 ... with T the lane of each name (0 ... 1023); else how long an idle sequence is kept, in ms (0: for ever)
@@ -26,15 +26,19 @@ local guard = ARGV[5] + 0
 if guard > 0 then
   local ms = (us - us % 1000) / 1000
   local record = KEYS[n + 2]
-  local boot = redis.call('HMGET', record, 'rid', 'since', 'kept')
+  local boot = redis.call('HMGET', record, 'rid', 'since', 'kept', 'durable', 'pause_end')
   local since = tonumber(boot[2] or '')
   if not since or ms < since or (boot[1] ~= ARGV[6] and ARGV[7] ~= '1') then
-    since = ms
+    boot[1], since = ARGV[6], ms
     redis.call('HSET', record, 'rid', ARGV[6], 'since', string.format('%.0f', since))
   elseif boot[1] ~= ARGV[6] and boot[3] ~= ARGV[6] then      -- a durable server restarted, and keeps its record:
     redis.call('HSET', record, 'kept', ARGV[6])              -- tells those who only look that this process votes
   end
-  if ms - since < guard then return {-1, '', guard - (ms - since), us} end
+  -- Tells them that it will also vote after its next restart. This lapses with `rid`, when any client starts a quarantine.
+  if ARGV[7] == '1' and boot[1] and boot[4] ~= boot[1] then redis.call('HSET', record, 'durable', boot[1]) end
+  local pause = (tonumber(boot[5]) or 0) - ms
+  local left = math.max(guard - (ms - since), pause <= 65000 and pause or 0)
+  if left > 0 then return {-1, '', left, us} end
 elseif guard < 0 then
   local left = guard < -1 and -guard or (tonumber(redis.call('HMGET', KEYS[n + 2], 'pause_end')[1]) or 0) - (us - us % 1000) / 1000
   -- An end that is further away than any pause is long belongs to another clock.

@@ -1,4 +1,4 @@
--- BOOT RECORD: reads the automatic restart guard's fields, after replacing them if nobody else has done so.
+-- BOOT RECORD: reads the restart guard's fields, after replacing them if nobody else has done so.
 --
 -- KEYS  1 the boot record; for a write, 2 the sequence of tokens
 -- ARGV  none to read only; or 1 the state that the client has read ('' for none), 2 the new state, 3 the end of the pause,

@@ -5,6 +5,7 @@
 -- Reply nil
 --
 -- Why it is safe: each is written only over an earlier one. A forgotten run is stored as the ms before it, and is no earlier than the run.
+-- Only the attempt tells that run from its repetition, which is later.
 local function rank_of_run(text)
   local instant, run = string.match(text, '^(%-?%d+) (%S+)$')
   return instant and instant + (run == 'forgotten' and 1 or 0) or -1
@@ -15,6 +16,9 @@ local function rank_of_attempt(text)
   return started and started + (result == 'unfinished' and 0 or 0.5) or -1
 end
 
-for i, rank in ipairs({rank_of_run, rank_of_attempt}) do
-  if rank(ARGV[i]) > rank(redis.call('GET', KEYS[i]) or '') then redis.call('SET', KEYS[i], ARGV[i], 'PX', ARGV[3]) end
-end
+local run, attempt = redis.call('GET', KEYS[1]) or '', redis.call('GET', KEYS[2]) or ''
+local is_later_attempt = rank_of_attempt(ARGV[2]) > rank_of_attempt(attempt)
+local lead = rank_of_run(ARGV[1]) - rank_of_run(run)
+local is_repetition = lead == 0 and is_later_attempt and string.find(run, ' forgotten$')
+if lead > 0 or is_repetition then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3]) end
+if is_later_attempt then redis.call('SET', KEYS[2], ARGV[2], 'PX', ARGV[3]) end

@@ -89,7 +89,7 @@ extension NodeRequest {
         case .breakLock: .breakLock
         case .findTokens, .initialize: .initialize
         case .raise, .propose, .align: .raise
-        case .ping, .checkReplicas: .ping
+        case .ping, .checkReplicas, .checkDurability: .ping
         }
     }
 
@@ -139,7 +139,7 @@ extension NodeRequest {
             [name]
         case .occurrence(let occurrence): [occurrence.name]
         case .align(let names, _, _): names
-        case .findTokens, .initialize, .ping, .checkReplicas, .scan: []
+        case .findTokens, .initialize, .ping, .checkReplicas, .checkDurability, .scan: []
         }
     }
 }

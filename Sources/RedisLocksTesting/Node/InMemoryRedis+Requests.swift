@@ -78,6 +78,8 @@ extension InMemoryRedis {
             .reply(align(names, owner: owner, top: top, at: now))
         case .ping, .checkReplicas:
             .reply(.pong)
+        case .checkDurability:
+            .reply(.durability(isDurable))
         }
     }
 

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// The scripts of the automatic restart guard, ported from the Lua files.
+/// The scripts of the restart guard, ported from the Lua files.
 extension InMemoryRedis {
     package var processID: ServerProcess.ID {
         ServerProcess.ID(runID: String(decoding: runID, as: UTF8.self), promotion: promotion)
@@ -77,13 +77,18 @@ extension InMemoryRedis {
     /// RESTORE JOB.
     package mutating func restore(_ job: RememberedJob, at now: WallTime) {
         let runKey: [UInt8] = Array(Keyspace.occurrenceKey(of: job.name).utf8)
-        let kept = LockStatus.Run(record: String(decoding: (try? get(runKey, at: now)) ?? [], as: UTF8.self))
-        if let text = job.run, let run = LockStatus.Run(record: text), run.occurrence > kept?.occurrence ?? -1 {
-            set(runKey, Array(text.utf8), expiringIn: job.retention, at: now)
-        }
         let attemptKey: [UInt8] = Array(Keyspace.attemptKey(of: job.name).utf8)
         let rank: (RunAttempt?) -> Int64 = { $0.map { 2 * $0.started + ($0.result == .unfinished ? 0 : 1) } ?? -1 }
-        if let attempt = job.attempt, rank(attempt) > rank((try? get(attemptKey, at: now)).flatMap(RunAttempt.init)) {
+        let keptAttempt: RunAttempt? = (try? get(attemptKey, at: now)).flatMap(RunAttempt.init)
+        let isLaterAttempt: Bool = rank(job.attempt) > rank(keptAttempt)
+        let kept = LockStatus.Run(record: String(decoding: (try? get(runKey, at: now)) ?? [], as: UTF8.self))
+        if let text = job.run, let run = LockStatus.Run(record: text) {
+            let isRepetition: Bool = isLaterAttempt && kept?.isForgotten == true && run.occurrence == kept?.occurrence
+            if isRepetition || run.occurrence > kept?.occurrence ?? -1 {
+                set(runKey, Array(text.utf8), expiringIn: job.retention, at: now)
+            }
+        }
+        if let attempt = job.attempt, isLaterAttempt {
             set(attemptKey, Array(attempt.record.utf8), expiringIn: job.retention, at: now)
         }
     }

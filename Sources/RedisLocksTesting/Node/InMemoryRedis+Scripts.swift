@@ -202,7 +202,11 @@ extension InMemoryRedis {
         } else if !isSameProcess, boot[Boot.kept] != runID {
             try setField(Boot.kept, of: key, to: runID, at: now)
         }
-        let remaining = Double(length) - (Double(now.milliseconds) - (since ?? 0))
+        if request.isDurable, let process = try hash(key, at: now)[Boot.process], boot[Boot.durable] != process {
+            try setField(Boot.durable, of: key, to: process, at: now)
+        }
+        let rest = Double(length) - (Double(now.milliseconds) - (since ?? 0))
+        let remaining: Double = max(rest, Double(try pause(.recordedPause, at: now) ?? 0))
         return remaining > 0 ? Int64(remaining) : nil
     }
 }
@@ -213,6 +217,8 @@ enum Boot {
     static let since = Array("since".utf8)
     /// The run_id of a durable server after a restart. The new process keeps voting with the earlier record.
     static let kept = Array("kept".utf8)
+    /// Equal to `process` if a client has declared the server durable.
+    static let durable: [UInt8] = Array("durable".utf8)
     static let state = Array("state".utf8)
     static let pauseEnd = Array("pause_end".utf8)
     static let reclaim: [UInt8] = Array("reclaim".utf8)

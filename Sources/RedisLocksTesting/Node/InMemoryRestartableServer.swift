@@ -1,7 +1,7 @@
 import Reactor
 import RedisLocks
 
-/// Answers the automatic restart guard. Its requests are not among the kinds that a test can count or make fail.
+/// Answers the restart guard. Its requests are not among the kinds that a test can count or make fail.
 final class InMemoryRestartableServer: RestartableServer {
     var process: ServerProcess? { server.process }
     /// A restart takes no time here, so it is never before the last response.
@@ -19,12 +19,12 @@ final class InMemoryRestartableServer: RestartableServer {
         soon { [server] in completion(server.withRedis { $0.exchangeRecord(change, at: $1) }) }
     }
 
-    func checkDurability(deadline: Instant, completion: @escaping (Bool) -> Void) {
+    func checkDurability(deadline: Instant, completion: @escaping (Bool?) -> Void) {
         soon { [server] in completion(server.isDurable) }
     }
 
     /// Only a promoted server is asked, and these are never promoted.
-    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void) { soon { completion(false) } }
+    func checkFlush(deadline: Instant, completion: @escaping (Bool?) -> Void) { soon { completion(false) } }
 
     func restore(_ job: RememberedJob, deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
         server.withRedis { $0.restore(job, at: $1) }

@@ -67,12 +67,25 @@ struct ManagedServerTests {
         #expect(try await refusal(hiding: "maxmemory_policy:", Self.memory(limit: nil, policy: "volatile-lru")) == nil)
     }
 
-    @Test("If a server hides both its memory limit and its eviction policy, the client logs that once")
-    func unknownEviction() async throws {
+    @Test(
+        "If a server hides its run_id, or both its memory limit and its eviction policy, the client warns once",
+        arguments: [("maxmemory", "evict"), ("run_id", "run_id")])
+    func hiddenFacts(field: String, word: String) async throws {
         let log = InMemoryLogHandler()
-        #expect(try await refusal(hiding: "maxmemory", log: log) == nil)
-        try await waitUntil("the warning is logged") { log.entries.contains { "\($0.metadata)".contains("evict") } }
-        #expect(log.entries.count { "\($0.metadata)".contains("evict") } == 1)
+        #expect(try await refusal(hiding: field, log: log) == nil)
+        #expect(log.warnings(mentioning: word).count == 1)
+    }
+
+    @Test("A client that has accepted those risks does not warn")
+    func acceptedRisks() async throws {
+        let log = InMemoryLogHandler()
+        let configuration = RedisLocks.Configuration.patient.with {
+            ($0.restartGuard, $0.unsafeAllowEviction) = (.unsafeOff, true)
+        }
+        try await RedisTestServer.with(Self.without("INFO")) { server async throws in
+            #expect(try await refusal(by: .node(server.url), configuration: configuration, log: log) == nil)
+        }
+        #expect(log.warnings(mentioning: "INFO").isEmpty)
     }
 
     @Test(

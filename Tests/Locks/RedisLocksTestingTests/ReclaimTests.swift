@@ -85,12 +85,10 @@ struct ReclaimTests {
         }
     }
 
-    @Test(
-        "Under the other guards, a restart still ends the lease",
-        arguments: [RedisLocks.Configuration.RestartGuard.on, .unsafeOff])
-    func otherGuards(restartGuard: RedisLocks.Configuration.RestartGuard) async throws {
+    @Test("Without the restart guard, a restart ends the lease")
+    func withoutGuard() async throws {
         var configuration = RedisLocks.Configuration()
-        configuration.restartGuard = restartGuard
+        configuration.restartGuard = .unsafeOff
         try await LockTestBed.with(configuration: configuration) { bed in
             let lease = try await bed.locks.acquire("x")
             bed.nodes[0].forgetEverything()

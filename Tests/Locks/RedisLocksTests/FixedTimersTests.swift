@@ -73,6 +73,7 @@ struct FixedTimersTests {
     func connectionTimers() {
         let timers = RedisLocks.Configuration().fixedTimers
         #expect(timers.roleCheckInterval == .seconds(5))
+        #expect(timers.evictionCheckInterval == .seconds(5))
         #expect(timers.notificationTimeout == .seconds(2))
         #expect(timers.replicaWaitMargin == .milliseconds(500))
         // A longer check would delay the replacement of a silent connection.
@@ -138,7 +139,7 @@ private final class LonelyMaster: ReplicatedMaster {
 
 /// A server that stays the primary, and records when it is asked about its replicas.
 private final class SteadyPrimary: WatchedPrimary {
-    let process: ServerProcess? = nil
+    let process: ServerProcess? = ServerProcess(.init(runID: "own", promotion: ""), uptime: nil, at: .now)
     let replicationAtHandshake: ReplicationReading?
     private(set) var checkTimes: [Duration] = []
     private let laterReading: ReplicationReading
@@ -151,7 +152,7 @@ private final class SteadyPrimary: WatchedPrimary {
     }
 
     private static func reading(replicas: Int) -> ReplicationReading {
-        ReplicationReading(isMaster: true, promotion: "", hasHadReplicas: replicas > 0, healthyReplicas: replicas)
+        ReplicationReading(isMaster: true, promotion: "", hasBacklog: replicas > 0, healthyReplicas: replicas)
     }
 
     func readReplication(completion: @escaping (ReplicationReading?) -> Void) {

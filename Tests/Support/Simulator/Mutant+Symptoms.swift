@@ -42,7 +42,7 @@ extension Mutant {
             .replicasNotWatched, .secondPromotionIgnored:
             [.overlappingLeases]
         case .noRenewalAfterRestart: [.lossToldLate]
-        case .jobsNotRestored: [.forgottenRun]
+        case .jobsNotRestored, .idleJobsReconnectSlowly: [.forgottenRun]
         case .durabilityIgnored: [.stuck]
         case .expiredLeaseReclaimed, .revivedPauseReclaims, .brokenLockReclaimed, .reclaimIgnoresOwner,
             .reclaimIgnoresWeights:
@@ -91,6 +91,7 @@ extension Mutant {
             .emptyRestart
         case .uncheckedProcessGrants, .lastResponseIgnored: .switchedAddress
         case .storedRecordIgnored, .lifetimeNotRecorded, .pauseNotCarriedOver: .snapshotRestart
+        case .idleJobsReconnectSlowly: .idleJobService
         case .durabilityIgnored: .durableRestart
         case .promotionWithoutRecordIgnored, .durableDespitePromotion, .noTimeToMove: .promotedReplica
         case .replicasNotWatched: .oldPrimaryStays

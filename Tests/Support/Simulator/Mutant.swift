@@ -174,6 +174,8 @@ package enum Mutant: String, CaseIterable, Sendable {
     case noRenewalAfterRestart
     /// The records of jobs are not written back.
     case jobsNotRestored
+    /// An idle client that remembers jobs reconnects as slowly as any client.
+    case idleJobsReconnectSlowly
     /// The record of another process starts no pause.
     case storedRecordIgnored
     /// The ttl of a single call does not reach the record.

@@ -110,8 +110,9 @@ extension LockEngine {
 
     /// How many socket writes the current connections have made.
     var writeCount: Int {
-        (session?.context.nodes.nodes ?? []).reduce(0) {
-            $0 + (((($1 as? RestartAwareNode)?.node ?? $1) as? RedisLockNode)?.connection.link?.writeCount ?? 0)
+        (session?.context.nodes.nodes ?? []).reduce(0) { count, node in
+            let layers = sequence(first: node) { ($0 as? any NodeDecorator)?.node }
+            return count + (layers.compactMap { ($0 as? RedisLockNode)?.connection.link?.writeCount }.first ?? 0)
         }
     }
 }

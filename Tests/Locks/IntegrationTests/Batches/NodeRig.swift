@@ -40,7 +40,7 @@ actor NodeRig {
     func warmUp() async {
         while await turn([.ping]) != [.reply(.pong)], !Task.isCancelled {}
         // A server that has just started would defer the first acquires.
-        if node is RestartAwareNode { _ = await turn([.initialize(isForced: true)]) }
+        if (node as? WriteBackNode)?.node is RestartAwareNode { _ = await turn([.initialize(isForced: true)]) }
         _ = await turn((0..<8).map { .release("\(prefix)seat:warm:\($0)", by: 0) })
     }
 

@@ -1,6 +1,8 @@
-import RedisLocks
+import Dispatch
 import TestSupport
 import Testing
+
+@testable import RedisLocks
 
 @Suite("One address whose replica is promoted, by default", .timeLimit(.minutes(5)))
 struct PromotionTests {
@@ -33,15 +35,66 @@ struct PromotionTests {
         }
     }
 
-    @Test("An idle client leaves it, too")
-    func idleClient() async throws {
+    @Test("An idle client leaves it, too", arguments: [RedisLocks.Configuration.RestartGuard.automatic, .on])
+    func idleClient(restartGuard: RedisLocks.Configuration.RestartGuard) async throws {
         try await withPair { primary, replica, address in
-            try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
-                try await locks.connect()
+            let configuration = RedisLocks.Configuration.watchful.with { $0.restartGuard = restartGuard }
+            try await RedisLocks.with(.node(address.url), configuration: configuration) { locks in
+                try await locks.initialize()
                 try replica.command("REPLICAOF", "NO", "ONE")
                 address.lead(to: replica.port)
                 try await waitUntil("the client has left") { try primary.info("clients")["connected_clients"] == "1" }
                 #expect(try await locks.attempt("a").attempt == .paused)
+            }
+        }
+    }
+
+    @Test("A client that was suspended during the failover gets no lock from the old primary")
+    func suspendedClient() async throws {
+        try await withPair { primary, replica, address in
+            try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
+                try await locks.withLock("first") { _ in }
+                let resumption = DispatchSemaphore(value: 0)
+                defer { resumption.signal() }
+                let (suspensions, suspended) = AsyncStream<ContinuousClock.Instant>.makeStream()
+                Task {
+                    await locks.engine.withNodes { (_, done: (Bool) -> Void) in
+                        suspended.yield(.now)
+                        resumption.wait()
+                        done(true)
+                    }
+                }
+                let start = try #require(await suspensions.first { _ in true })
+                try replica.command("REPLICAOF", "NO", "ONE")
+                address.lead(to: replica.port)
+                async let attempt = locks.attempt("a").attempt
+                try await waitUntil("the check is overdue") { ContinuousClock.now - start > .milliseconds(1600) }
+                resumption.signal()
+                #expect(try await attempt == .paused)
+                #expect(try primary.command("EXISTS", "a") == "0")
+            }
+        }
+    }
+
+    @Test("A client that has connected between a promotion and the move of the address leaves, too")
+    func lateClient() async throws {
+        try await withPair { primary, _, address in
+            var options = RedisTestServer.Options()
+            options.replicaOf = primary
+            try await RedisTestServer.with(options) { promoted in
+                try await primary.waitForReplicas(2)
+                try promoted.command("REPLICAOF", "NO", "ONE")
+                try await waitUntil("one replica is left") {
+                    try primary.info("replication")["connected_slaves"] == "1"
+                }
+                try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
+                    try await locks.connect()
+                    address.lead(to: promoted.port)
+                    try await waitUntil("the client has left") {
+                        try primary.info("clients")["connected_clients"] == "1"
+                    }
+                    #expect(try await locks.attempt("a").attempt == .paused)
+                }
             }
         }
     }

@@ -56,6 +56,23 @@ struct RestartTests {
         #expect(!handler.entries.contains { $0.message.description.hasPrefix("Lease") && $0.level > .debug })
     }
 
+    @Test("With `restartGuard = .on`, a holder keeps its lock, and the pause applies besides the quarantine")
+    func strictGuard() async throws {
+        let strict = RedisLocks.Configuration.patient.with { $0.restartGuard = .on }
+        try await withLocks(configuration: strict) { server, locks in
+            try await locks.initialize()
+            let lease = try await locks.acquire("a")
+            let events = lease.events
+            try server.restartEmpty()
+            #expect(await isRenewed(events))
+            #expect(try await stranger(at: server.url, strict) == .paused)
+            // This ends the quarantine, but not the pause.
+            try server.command("HSET", "redis-locks:boot", "since", "0")
+            #expect(try await stranger(at: server.url, strict) == .paused)
+            try await lease.release()
+        }
+    }
+
     @Test("A snapshot with the record makes new clients pause, but a client that takes no locks does not write it")
     func snapshot() async throws {
         try await RedisTestServer.with { server in

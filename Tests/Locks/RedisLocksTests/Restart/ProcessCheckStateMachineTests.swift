@@ -11,7 +11,6 @@ struct ProcessCheckStateMachineTests {
         case serve
         /// The server has this state instead of its record, or none.
         case replace(String)
-        case job
     }
 
     struct Row: Sendable, CustomTestStringConvertible {
@@ -36,7 +35,8 @@ struct ProcessCheckStateMachineTests {
 
     static let checked = [connected("first"), .serve, .serve]
     static let emptied = checked + [.replace(""), connected("second")]
-    static let restoring = checked + [.job, .replace(""), connected("second"), .serve, .serve]
+    static let unknown = Step.event(.exchanged(.failure(NodeFailure(.ambiguous, .refused("ERR odd")))))
+    static let silence = [Step.event(.answered(nil)), .serve]
     static let lostRace = [Step.serve, .replace("first - new 1 0 0 0 0"), .serve]
 
     static let rows = [
@@ -104,21 +104,25 @@ struct ProcessCheckStateMachineTests {
             testDescription: "An operator's initialization ends the pause",
             steps: emptied + [.serve, .serve, .event(.initialized), .serve, .serve], actions: "view finish"),
         Row(
-            testDescription: "The jobs are written back after the record", steps: restoring, actions: "view restore",
-            isCurrent: false, pause: 12_100),
+            testDescription: "A question without a response is asked again",
+            steps: checked + [connected("second"), .serve] + silence + silence, actions: "isDurable", isCurrent: false),
         Row(
-            testDescription: "The check ends when the jobs are written back",
-            steps: restoring + [.event(.restored(nil))],
-            actions: "finish", pause: 12_100),
+            testDescription: "After the third, the process pauses",
+            steps: checked + [connected("second"), .serve] + silence + silence + silence + [.serve],
+            actions: "view finish", pause: 12_100),
         Row(
-            testDescription: "A job that the server will never accept holds nothing up",
-            steps: restoring + [.event(.restored(denial))], actions: "finish", pause: 12_100),
+            testDescription: "After an unknown error, the record is read again at once", steps: emptied + [unknown],
+            actions: "read", isCurrent: false),
         Row(
-            testDescription: "A write-back that fails is repeated", steps: restoring + [.event(.restored(timeout))],
-            actions: "retry failure", isCurrent: false, pause: 12_100),
+            testDescription: "After the third, the client goes on with its own pause, and tries again later",
+            steps: emptied + [unknown, unknown, unknown], actions: "view retry finish", pause: 12_100),
         Row(
-            testDescription: "A handshake during the write-back is checked after it",
-            steps: restoring + [connected("third"), .event(.restored(nil))], actions: "read", isCurrent: false,
+            testDescription: "A success ends those tries",
+            steps: emptied + [unknown, unknown, unknown, .event(.retryTimerFired), .serve, .serve],
+            actions: "view finish", pause: 12_100),
+        Row(
+            testDescription: "A user who may not write keeps its own pause when it reads the record again",
+            steps: emptied + [.serve, denied, .serve, .event(.refreshWanted), .serve], actions: "view finish",
             pause: 12_100),
     ]
 
@@ -126,7 +130,6 @@ struct ProcessCheckStateMachineTests {
         switch action {
         case .exchange(let change): change == nil ? "read" : "write"
         case .ask(let question): "\(question)"
-        case .restore: "restore"
         case .publishView: "view"
         case .planRetry: "retry"
         case .finish(let failure): failure == nil ? "finish" : "failure"
@@ -146,7 +149,6 @@ struct ProcessCheckStateMachineTests {
             switch step {
             case .event(let event): actions = machine.handle(event, at: Self.now)
             case .replace(let text): (state, pauseEnd) = (text, 0)
-            case .job: machine.remember(JobMemoryTests.recorded.reply, to: JobMemoryTests.recorded.request)
             case .serve:
                 if let pending, pending.expected == state { (state, pauseEnd) = (pending.state, pending.pauseEnd) }
                 let reading = BootRecord.Reading(state: state, pauseEnd: "\(pauseEnd)", now: 100_000)

@@ -38,8 +38,9 @@ final class FailoverClient: @unchecked Sendable {
         if configuration.failoverGuard == .automatic {
             let address = SimulatedAddress(master, host, groups[0])
             guard let rules = PauseRules(configuration) else { return master }
-            return RestartAwareNode(
+            let node = RestartAwareNode(
                 master, address, primary: address, rules: rules, configuration: configuration, timers: host)
+            return WriteBackNode.wrapping(node, address, configuration: configuration, timers: host)
         }
         guard let rules = TermRules(configuration, isDiscovered: true) else { return master }
         return GuardedNode(

@@ -42,6 +42,8 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
 
     /// The server restarts without data, and strangers race a former client.
     case emptyRestart
+    /// The server is down for seconds and loses its data, while a client that remembers a job is idle.
+    case idleJobService
     /// The server restarts from a snapshot, perhaps twice, and only new clients come.
     case snapshotRestart
     /// A durable server restarts with all its data: no pause is needed.
@@ -72,7 +74,7 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
 
     /// The scenarios that lead to two holders if the guard is off.
     package static let harmful = allCases.filter {
-        $0 != .movingSlots && $0 != .durableRestart && !reclaiming.contains($0)
+        ![.movingSlots, .durableRestart, .idleJobService].contains($0) && !reclaiming.contains($0)
     }
     static let reclaiming: Set<FailoverScenario> = [
         .reclaimAfterRestart, .reclaimAfterPromotion, .expiredHolder, .lateHolder, .brokenAfterReclaim, .twoClaimants,
@@ -89,7 +91,7 @@ package enum FailoverScenario: String, CaseIterable, Sendable {
         case .random, .randomModes: [1, 2, 2, 2, 3, 4]
         case .lateMajority: [2, 4]
         case .minorityOfWitnesses: [4]
-        case .emptyRestart, .snapshotRestart, .durableRestart: [0]
+        case .emptyRestart, .idleJobService, .snapshotRestart, .durableRestart: [0]
         case .reclaimAfterRestart, .expiredHolder, .lateHolder, .brokenAfterReclaim, .twoClaimants: [0]
         case .switchedAddress, .promotedReplica, .oldPrimaryStays, .switchBack, .reclaimAfterPromotion: [1]
         default: [2]

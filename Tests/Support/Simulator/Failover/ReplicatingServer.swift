@@ -55,7 +55,7 @@ final class ReplicatingServer {
     private var termCount = 0
     private var starts: Int = 0
     private var promotion: String = ""
-    private var hasHadReplicas: Bool = false
+    private var hasBacklog: Bool = false
 
     private var loop: EventLoop { network.loop }
     var address: RedisURL.Endpoint { .tcp(host: label, port: 6379) }
@@ -92,7 +92,7 @@ final class ReplicatingServer {
     private func serve(_ link: Link, term: String, offset: Int) {
         guard !isDown, master == nil || isLinkUp else { return close(link) }
         followers.append(link)
-        hasHadReplicas = true
+        hasBacklog = true
         link.since = seconds
         let shared = term == data.term ? data.offset : term == predecessor?.term ? predecessor?.offset : nil
         link.isOnline = offset <= shared ?? -1
@@ -218,7 +218,7 @@ final class ReplicatingServer {
     func start(fromSnapshot: Bool) {
         guard isDown else { return }
         (isDown, started, fullResyncs, predecessor) = (false, seconds, 0, nil)
-        (starts, promotion, hasHadReplicas) = (starts + 1, "", false)
+        (starts, promotion, hasBacklog) = (starts + 1, "", false)
         data = (fromSnapshot ? snapshot : nil) ?? Dataset(term: newTerm())
         if master == nil { begin(newTerm()) }
         loop.log("\(label) starts at offset \(data.offset) of \(data.term)")
@@ -235,7 +235,7 @@ final class ReplicatingServer {
         return Greeting(
             process: process, uptime: promotion.isEmpty ? .seconds(seconds - started) : nil,
             replication: ReplicationReading(
-                isMaster: master == nil, promotion: promotion, hasHadReplicas: hasHadReplicas || !promotion.isEmpty,
+                isMaster: master == nil, promotion: promotion, hasBacklog: hasBacklog || !promotion.isEmpty,
                 healthyReplicas: healthy))
     }
 

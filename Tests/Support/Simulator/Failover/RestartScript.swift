@@ -26,6 +26,7 @@ struct RestartScript {
         wait(.ms(25), .ms(1000))
         switch scenario {
         case .emptyRestart: emptyRestart()
+        case .idleJobService: idleJobService()
         case .snapshotRestart: snapshotRestart()
         case .durableRestart: durableRestart()
         case .switchedAddress: switchedAddress()
@@ -63,6 +64,19 @@ struct RestartScript {
         if world.log.history.operations[witnessed].ended == nil, !old.isHeld(Dataset.names[1]) {
             world.report(Violation(.lossToldLate, "A holder has not noticed the restart.", operations: [witnessed]))
         }
+        if !old.hasRun(of: Dataset.names[3]) { world.report(Violation(.forgottenRun, "A job's record stays lost.")) }
+    }
+
+    private func idleJobService() {
+        world.addClient([.init(names: [[Self.prize]], wait: Self.ttl...Self.ttl, hold: 0...0, repeats: false)])
+        world.loop.run(for: Self.ttl)
+        world.clients[world.clients.count - 1].recordRun(of: Dataset.names[3])
+        world.loop.run(for: Self.ttl * 2)
+        old.crash()
+        wait(.ms(3000), .ms(9000))
+        old.start(fromSnapshot: false)
+        // A new client runs no job before the start delay has ended.
+        world.loop.run(for: .ms(300))
         if !old.hasRun(of: Dataset.names[3]) { world.report(Violation(.forgottenRun, "A job's record stays lost.")) }
     }
 

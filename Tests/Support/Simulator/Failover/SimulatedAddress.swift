@@ -31,13 +31,13 @@ final class SimulatedAddress: RestartableServer, WatchedPrimary {
         master.call(by: deadline, { $1($0.exchangeRecord(change)) }, completion: completion)
     }
 
-    func checkDurability(deadline: Instant, completion: @escaping (Bool) -> Void) {
+    func checkDurability(deadline: Instant, completion: @escaping (Bool?) -> Void) {
         master.call(
-            by: deadline, { $1(.success($0.server.isDurable)) }, completion: { completion($0 == .success(true)) })
+            by: deadline, { $1(.success($0.server.isDurable)) }, completion: { completion(try? $0.get()) })
     }
 
     /// No scenario flushes a server.
-    func checkFlush(deadline: Instant, completion: @escaping (Bool) -> Void) {
+    func checkFlush(deadline: Instant, completion: @escaping (Bool?) -> Void) {
         client.afterIteration { completion(false) }
     }
 

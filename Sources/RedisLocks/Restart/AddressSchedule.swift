@@ -1,0 +1,49 @@
+import Reactor
+
+/// Decides at which checks of the replicas a client also asks where the address leads, which costs a connection.
+struct AddressSchedule {
+    /// A replica may have been promoted before this client came, and the address may move only later.
+    private static let newConnectionTime: Duration = .seconds(120)
+    /// An address usually moves soon after a promotion. A replica that is missing for longer has probably just ended,
+    /// or was a backup.
+    private static let urgentTime: Duration = .seconds(300)
+    private static let longestSearch: Duration = .seconds(3_600)
+
+    private(set) var hasBacklog: Bool = false
+
+    private let connected: Instant
+    private var replicas: Int = 0
+    private var expectedReplicas: Int = 0
+    /// When the latest of the missing replicas has left.
+    private var lastLoss: Instant?
+    private var checksSinceQuestion: Int = 0
+
+    init(_ handshake: ReplicationReading, at now: Instant) {
+        connected = now
+        count(handshake.healthyReplicas, hasBacklog: handshake.hasBacklog, at: now)
+    }
+
+    /// Returns whether to ask at this check. A server that does not respond counts as having no replicas.
+    mutating func note(_ reading: ReplicationReading?, at now: Instant) -> Bool {
+        count(reading?.healthyReplicas ?? 0, hasBacklog: reading?.hasBacklog ?? hasBacklog, at: now)
+        checksSinceQuestion += 1
+        guard let interval = checksPerQuestion(at: now), checksSinceQuestion >= interval else { return false }
+        checksSinceQuestion = 0
+        return true
+    }
+
+    private mutating func count(_ healthy: Int, hasBacklog: Bool, at now: Instant) {
+        let hasMissedReplica: Bool = hasBacklog && !self.hasBacklog && healthy == 0
+        if healthy < replicas || hasMissedReplica { lastLoss = now }
+        let isComplete: Bool = healthy >= max(expectedReplicas, 1)
+        let hasGivenUp: Bool = lastLoss.map { now - $0 >= Self.longestSearch } ?? false
+        if isComplete || hasGivenUp || !hasBacklog { (expectedReplicas, lastLoss) = (healthy, nil) }
+        replicas = healthy
+        self.hasBacklog = hasBacklog
+    }
+
+    private func checksPerQuestion(at now: Instant) -> Int? {
+        if let lastLoss { return now - lastLoss < Self.urgentTime ? 1 : 10 }
+        return hasBacklog && now - connected <= Self.newConnectionTime ? 5 : nil
+    }
+}

@@ -54,8 +54,12 @@ package struct BackgroundLog: LogHandler {
         }
     }
 
-    @Sendable static func complain(ofPause error: LockError) {
-        complain("waiting for the pause to end. \(Failure.namingFlags(in: error.message))")
+    static func warn(_ sentence: String) {
+        if !Console.isQuiet { complain(sentence) }
+    }
+
+    @Sendable static func warn(ofPause error: LockError) {
+        warn("waiting for the pause to end. \(Failure.namingFlags(in: error.message))")
     }
 
     /// Returns when the whole log has been written. If that takes more than a second, ends the process immediately with

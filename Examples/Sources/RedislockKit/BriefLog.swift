@@ -15,7 +15,7 @@ package struct BriefLog: LogHandler {
     private static let maximumPending: Int = 10_000
     private static let pending: OutlinedMutex<[Entry]> = OutlinedMutex([])
 
-    package var logLevel: Logger.Level = .warning
+    package var logLevel: Logger.Level = Console.isQuiet ? .error : .warning
     package var metadata: Logger.Metadata = [:]
 
     package init() {}

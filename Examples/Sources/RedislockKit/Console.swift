@@ -1,3 +1,5 @@
+import Synchronization
+
 #if canImport(Darwin)
     import Darwin
 #elseif canImport(Glibc)
@@ -6,14 +8,26 @@
 
 /// The tool's output. It is written in whole lines, unbuffered, and without escape codes if it goes to a pipe.
 package enum Console {
+    private static let quiet: Atomic<Bool> = Atomic(false)
+
+    /// Whether this process leaves out its warnings.
+    package static var isQuiet: Bool {
+        get { quiet.load(ordering: .relaxed) }
+        set { quiet.store(newValue, ordering: .relaxed) }
+    }
+
     /// Writes one line to stderr, prefixed with the tool's name.
     package static func complain(_ sentence: String) {
         write("redislock: \(sentence)\n", to: STDERR_FILENO)
     }
 
+    static func warn(_ sentence: String) {
+        if !isQuiet { complain(sentence) }
+    }
+
     /// Does not show the value of the option or variable, because it may have a password.
     package static func warn(ofInvalidUTF8 setting: String) {
-        complain(
+        warn(
             "warning: \(setting) is not valid UTF-8, so its invalid bytes are replaced with U+FFFD; values that differ "
                 + "only in such bytes count as the same")
     }

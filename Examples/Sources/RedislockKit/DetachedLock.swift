@@ -12,13 +12,17 @@ package struct DetachedLock: Sendable {
     private static let variable: String = "REDISLOCK_HANDLE"
     /// How long to keep trying to write a lease to the Redlock nodes that lack it.
     private static let repairTime: Wait = .seconds(2)
+    /// The longest ttl that a single server's pause can outlast.
+    private static let longestCoveredTTL: Duration = .seconds(60)
 
     private let shot: OneShot
     private let key: String
+    private let allowsLongTTL: Bool
 
-    package init(_ key: String, on nodes: NodeSet, logger: Logger) {
+    package init(_ key: String, on nodes: NodeSet, allowsLongTTL: Bool = false, logger: Logger) {
         shot = OneShot(nodes: nodes, logger: logger)
         self.key = key
+        self.allowsLongTTL = allowsLongTTL
     }
 
     /// The handle is never an argument, which other users could read in the process list.
@@ -44,14 +48,45 @@ package struct DetachedLock: Sendable {
         configuration.holderName = holderName ?? ThisProcess.holderName
         configuration.wait = .upTo(budget)
         configuration.waitsOutPauses = wait == nil
-        configuration.onPause = BackgroundLog.complain(ofPause:)
+        configuration.onPause = BackgroundLog.warn(ofPause:)
         return await shot.withLocks(configuration) { locks in
             if let handle {
                 return try await detach(locks.acquire(key, resuming: handle, wait: .upTo(budget)), from: locks)
             }
+            let end: ContinuousClock.Instant = .now + budget
+            var rest: Duration = budget
+            if needsDurableServer(for: ttl) {
+                guard try await isDurable(locks, by: end) else { return (.configuration, refusal(of: ttl)) }
+                rest = max(end - .now, .zero)
+            }
             await EnclosingLocks(keyPrefix: shot.nodes.keyPrefix).warnOfDeadlock(on: key, share: .whole, asking: locks)
-            return try await detach(locks.acquire(key), from: locks)
+            return try await detach(locks.acquire(key, wait: .upTo(rest)), from: locks)
         }
+    }
+
+    /// A strict guard covers any ttl that it allows, and a user without a guard has accepted the risk.
+    private func needsDurableServer(for ttl: Duration) -> Bool {
+        guard !allowsLongTTL, !shot.nodes.hasStrictGuard, shot.nodes.restartGuard != .unsafeOff else { return false }
+        return ttl > Self.longestCoveredTTL && shot.nodes.durableNodes.isEmpty
+    }
+
+    /// Waits for a server that is unavailable, as the acquire would.
+    private func isDurable(_ locks: RedisLocks, by end: ContinuousClock.Instant) async throws -> Bool {
+        while true {
+            do {
+                return try await locks.isServerDurable()
+            } catch {
+                guard error.code.isRetryable, ContinuousClock.now < end else { throw error }
+            }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+
+    private func refusal(of ttl: Duration) -> String {
+        "--ttl is \(ttl.forPeople), but the server does not show that it syncs every write, so after a crash someone "
+            + "else could get the lock while it is held. Set appendonly yes and appendfsync always, and pass --durable "
+            + "if the server hides these settings. Or use redislock run, which renews a short lock, or a --ttl of at "
+            + "most 60s. To accept the risk, pass --unsafe-allow-long-ttl"
     }
 
     package func release(_ handle: LockHandle, wait: Duration?) async -> OneShot.Answer {

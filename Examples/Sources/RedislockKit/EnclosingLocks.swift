@@ -54,7 +54,7 @@ struct EnclosingLocks: Sendable {
         guard let status = try? await client.status(of: key), status.isHeld == true else { return }
         let holding = same.filter { $0.holderName.isEmpty || status.holderNames.contains($0.holderName) }
         guard Self.exclude(share, holding) else { return }
-        BackgroundLog.complain(
+        BackgroundLog.warn(
             "this command runs under a redislock that already holds \(Printable.text(key)), so it cannot get the lock until "
                 + "its own parent has ended; remove the inner redislock, or give it another --key")
     }

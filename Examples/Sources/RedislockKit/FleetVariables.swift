@@ -25,7 +25,7 @@ package enum FleetVariables {
                 // Positions in the list mean other servers if the order differs.
                 let isDescribed: Bool = key == .durableNodes ? isSameList : isSameSet
                 if weakens, !isDescribed {
-                    Console.complain(
+                    Console.warn(
                         "\(key.variable) is ignored, because it applies only to the servers of \(NodeList.variable)")
                 } else {
                     values[key] = value

@@ -14,11 +14,13 @@ package struct StatusReport: Encodable, Sendable {
         package var quarantineMilliseconds: Int64?
         /// Why the node could not be asked.
         package var problem: String?
+        /// What keeps a guard from working at the node.
+        var warnings: [String] = []
         /// `null` without the failover guard.
         var replication: ReplicationReport?
 
         enum CodingKeys: String, CodingKey {
-            case node, state, fence, problem, replication
+            case node, state, fence, problem, warnings, replication
             case remainingMilliseconds = "remaining_ms"
             case quarantineMilliseconds = "quarantine_ms"
         }
@@ -32,6 +34,7 @@ package struct StatusReport: Encodable, Sendable {
             try container.encode(fence, forKey: .fence)
             try container.encode(quarantineMilliseconds, forKey: .quarantineMilliseconds)
             try container.encode(problem, forKey: .problem)
+            try container.encode(warnings, forKey: .warnings)
             try container.encode(replication, forKey: .replication)
         }
     }
@@ -88,6 +91,7 @@ package struct StatusReport: Encodable, Sendable {
         nodes = status.nodes.map { node in
             var entry = Node(node: node.node, state: "free", fence: node.fence)
             entry.quarantineMilliseconds = node.quarantine?.wholeMilliseconds
+            entry.warnings = node.warnings.map(Failure.namingFlags)
             entry.replication = node.replication.map {
                 ReplicationReport($0, isPausePending: node.isPausePending, doubt: node.masterDoubt)
             }
@@ -126,11 +130,16 @@ package struct StatusReport: Encodable, Sendable {
         let holder = holders.isEmpty ? holderNames.map { "holder: \(Printable.text($0))" } : []
         let run = runs.isEmpty ? [] : [runs.joined(separator: "\n")]
         return "\(key): \(state)\(nodes.count == 1 ? "" : " (\(count))")\n\n"
-            + [[table], masters, holder, tickets, run].flatMap(\.self).joined(separator: "\n\n")
+            + [[table], warnings, masters, holder, tickets, run].flatMap(\.self).joined(separator: "\n\n")
     }
 
     /// The lines about a periodic job.
     var runs: [String] { [lastRun?.text, lastAttempt?.text].compactMap(\.self) }
+
+    private var warnings: [String] {
+        let lines: [String] = nodes.flatMap { node in node.warnings.map { "warning: \(node.node) \($0)" } }
+        return lines.isEmpty ? [] : [lines.joined(separator: "\n")]
+    }
 
     private var tickets: [String] {
         guard queue.admitted + queue.waiting > 0 else { return [] }

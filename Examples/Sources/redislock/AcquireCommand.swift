@@ -21,6 +21,9 @@ struct AcquireCommand: Operation {
             work, prefer redislock run, which renews the lock. Only a plain exclusive lock
             can be left held.
 
+            A crash of Redis must not lose such a lock, so a --ttl above 60s needs a server
+            with appendonly yes and appendfsync always.
+
             EXIT STATUS
               0   The lock is held.
               64  The arguments or the handle are invalid, or the name is in use with a
@@ -29,7 +32,8 @@ struct AcquireCommand: Operation {
               70  redislock had an internal error, or could not write its output.
               74  With --resume: the lock was lost, or the handle was used before.
               75  Someone else held the lock for the whole --wait.
-              78  Redis rejected the credentials, or the Redis user lacks a permission.
+              78  Redis rejected the credentials, the Redis user lacks a permission, or
+                  the server's settings are unsafe for this lock.
             """
     )
 
@@ -46,6 +50,14 @@ struct AcquireCommand: Operation {
             valueName: "duration"),
         transform: duration)
     var ttl: Duration?
+
+    @Flag(
+        name: .customLong("unsafe-allow-long-ttl"),
+        help: """
+            Allow a --ttl above 60s on a server that is not durable. If it crashes, someone else may get the lock a \
+            minute later.
+            """)
+    var unsafeAllowLongTTL: Bool = false
 
     @OptionGroup var wait: WaitOptions
 
@@ -82,7 +94,8 @@ struct AcquireCommand: Operation {
                 : "Raise or omit --maximum-ttl"
             throw ValidationError("--ttl exceeds --maximum-ttl, which is \(set.maximumTTL.forPeople). \(advice)")
         }
-        let detached = DetachedLock(lock.key, on: set, logger: log.logger(for: set))
+        let detached = DetachedLock(
+            lock.key, on: set, allowsLongTTL: unsafeAllowLongTTL, logger: log.logger(for: set))
         return Job.cancelledBySignal { [wait = wait.limit, holder] in
             await detached.acquire(resuming: handle, ttl: ttl, wait: wait, holderName: holder)
         }

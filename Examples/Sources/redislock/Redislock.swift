@@ -38,6 +38,7 @@ struct Redislock: ParsableCommand {
                 try command.run()
                 exit()
             }
+            Console.isQuiet = (operation as? RunCommand)?.quiet == true
             arguments.repairedOptions.forEach(Console.warn(ofInvalidUTF8:))
             try operation.prepare().perform()
         } catch let failure as Failure {

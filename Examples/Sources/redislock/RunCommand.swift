@@ -231,6 +231,13 @@ struct RunCommand: Operation {
     @OptionGroup var fleet: FleetOptions
     @OptionGroup var log: VerboseFlag
 
+    @Flag(
+        name: .shortAndLong,
+        help: ArgumentHelp(
+            "Hide warnings, so that cron sends no mail about them.",
+            discussion: "Errors still appear, and so does a periodic job that is skipped although it has not run."))
+    var quiet: Bool = false
+
     @Argument(
         parsing: .postTerminator, help: ArgumentHelp("The command and its arguments, after --.", valueName: "command"))
     var command: [String] = []
@@ -239,6 +246,7 @@ struct RunCommand: Operation {
         guard patience ?? .zero <= .seconds(365 * 86_400) else {
             throw ValidationError("--wait must be at most a year (8760h)")
         }
+        guard !quiet || !log.verbose else { throw ValidationError("--quiet and --verbose cannot be combined") }
         guard !triesOnce || patience == nil else { throw ValidationError("-n and --wait cannot be combined") }
         guard mode.metadata == nil || maximumHold == nil else {
             throw ValidationError(

@@ -21,7 +21,8 @@ struct StatusCommand: Operation {
 
             GRANTS (VOTES with several nodes) shows whether the node grants locks. A node
             that does not do so yet may have lost its data, so the lock may be held even if
-            that node reports it as free.
+            that node reports it as free. A warning follows the table if a node hides its
+            run_id or its eviction policy, or refuses the restart guard's record.
 
             Under the failover guard, a second table shows the lock's master, the master's
             term (its replication ID), its number of replicas, how many of them must
@@ -61,6 +62,7 @@ struct StatusCommand: Operation {
                              "replication": { "master": "host:6379", "term": "9f3c...",
                                               "replicas": 2, "pause_pending": false,
                                               "needed_confirmations": 1 } | null,
+                             "warnings": [ "what keeps a guard from working" ],
                              "problem": "why it could not be asked" | null } ] }
             quarantine_ms is the time until the node votes, or null if it already votes.
             """

@@ -72,8 +72,28 @@ struct DetachedLockTests {
                 .name("sh"), ["-c", "'\(Tool.path)' acquire --ttl 1m --key job 1</dev/null"],
                 environment: job.environment)
             #expect(try unwritten.status == 70 && job.server.command("EXISTS", "job") == "0", "\(unwritten)")
-            #expect(try await job.ask("acquire --ttl 2h").status == 0)
+            #expect(try await job.ask("acquire --ttl 2h --unsafe-allow-long-ttl").status == 0)
             #expect(try #require(Int(job.server.command("TTL", "job"))) > 6000)
+        }
+    }
+
+    @Test(
+        "A new lock above 60 s needs a durable server",
+        arguments: [
+            ("appendonly no", "", 78), ("appendfsync everysec", "", 78), ("appendfsync always", "", 0),
+            ("no-appendfsync-on-rewrite yes", "", 78), ("rename-command CONFIG \"\"", "", 78),
+            ("rename-command CONFIG \"\"", "--durable", 0), ("appendonly no", "--unsafe-no-restart-guard", 0),
+            ("appendonly no", "--unsafe-no-failover-guard", 78),
+        ])
+    func longLock(setting: String, flag: String, status: Int32) async throws {
+        var options = RedisTestServer.Options()
+        options.configuration = ["appendonly yes", "appendfsync always", setting]
+        try await RedisTestServer.with(options) { server in
+            let result = try await Tool.ask("acquire --key job --ttl 61s \(flag)", on: server.url)
+            #expect(
+                try result.status == status && (server.command("EXISTS", "job") == "1") == (status == 0), "\(result)")
+            let ways = ["appendfsync always", "--durable", "redislock run", "--unsafe-allow-long-ttl"]
+            #expect(status == 0 ? result.errors.isEmpty : ways.allSatisfy(result.errors.contains), "\(result)")
         }
     }
 
@@ -114,7 +134,7 @@ struct DetachedLockTests {
     @Test("A resume that shortens a lock prints a warning")
     func shorter() async throws {
         try await JobLock.with { job in
-            var handle = try variables(await job.ask("acquire --ttl 30m")).handle
+            var handle = try variables(await job.ask("acquire --ttl 30m --unsafe-allow-long-ttl")).handle
             for (options, words, isLong) in [
                 ("--ttl 30m", "", true), ("--ttl 1m", "expires sooner", false), ("--ttl 1m", "", false),
             ] {

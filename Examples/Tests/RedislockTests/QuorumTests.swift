@@ -142,12 +142,23 @@ struct QuorumTests {
             let first = try await run(quorum, ["--durable"], ["echo", "first"])
             #expect(first.output == "first\n")
             for server in quorum.servers { try server.restart() }
+            // Commands that only look believe what the first run has declared.
+            for line in ["status --key k", "break --key k", "forget --key k", "break --key k --yes"] {
+                let look = try await Tool.ask(line, on: quorum.servers.map(\.url).joined(separator: ","))
+                #expect(!look.output.contains("unknown") && look.status != 69, "\(look)")
+            }
             let second = try await run(quorum, ["--durable", "--wait", "0s"], ["echo", "second"])
             #expect(second.output == "second\n", "\(second)")
             // Without --durable, the client cannot know that the servers have kept their data.
             for server in quorum.servers { try server.restart() }
             let volatile = try await run(quorum, ["--wait", "0s"], ["echo", "third"])
             #expect(volatile.status == 69)
+            // That quarantine has ended the declaration.
+            for server in quorum.servers {
+                try server.command("HSET", "redis-locks:boot", "since", "0")
+                try server.restart()
+            }
+            #expect(try await Tool.run("status", "--key", "k", environment: quorum.environment).status == 69)
         }
     }
 

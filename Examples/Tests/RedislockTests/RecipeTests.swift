@@ -5,6 +5,13 @@ import Testing
 
 @Suite("The recipes of the manual and the help", .timeLimit(.minutes(5)))
 struct RecipeTests {
+    /// A lock from `acquire --ttl 2h` needs such a server.
+    private var durable: RedisTestServer.Options {
+        var options = RedisTestServer.Options()
+        options.isPersistent = true
+        return options
+    }
+
     private func commands(in text: String) -> [String] {
         text.replacing(#/\\\n/#, with: " ").split(separator: "\n").map {
             $0.split(separator: " ").joined(separator: " ")
@@ -26,7 +33,7 @@ struct RecipeTests {
             ("redislock release", "migrate"), ("--resume", "test"),
         ])
     func runs(words: String, jobs: String) async throws {
-        try await RedisTestServer.with { server in
+        try await RedisTestServer.with(durable) { server in
             var recipe = try Manual.recipe(with: words)
             if words == "--resume" {
                 recipe =
@@ -41,7 +48,7 @@ struct RecipeTests {
 
     @Test("A step does not run if its lock was refused")
     func refusedStep() async throws {
-        try await RedisTestServer.with { server in
+        try await RedisTestServer.with(durable) { server in
             try server.command("SET", "staging", "somebody")
             let recipe = try Manual.recipe(with: "redislock release").replacing("acquire", with: "acquire -n")
             let result = try await Manual.run("set +e\n" + recipe, on: server.url)

@@ -94,7 +94,9 @@ package final class RunSession: Sendable {
         configuration.expiryGrace = request.grace
         configuration.holderName = request.holderName
         configuration.waitsOutPauses = request.waitsOutPauses
-        configuration.onPause = BackgroundLog.complain(ofPause:)
+        configuration.onPause = BackgroundLog.warn(ofPause:)
+        // Nothing else shows that a job has not run, so even --quiet keeps this warning.
+        if Console.isQuiet { configuration.onUnexplainedSkip = { BackgroundLog.complain(Failure.oneLine($0)) } }
         return configuration
     }
 
@@ -121,7 +123,7 @@ package final class RunSession: Sendable {
                         group.cancelAll()
                     case .start:
                         guard let lease = grant?.lease else { preconditionFailure("started without a lease") }
-                        if let warning = grace.warning { BackgroundLog.complain(warning) }
+                        if let warning = grace.warning { BackgroundLog.warn(warning) }
                         command = start(lease)
                         group.addTask { await self.watch(lease) }
                         group.addTask { await self.followEvents(of: lease) }

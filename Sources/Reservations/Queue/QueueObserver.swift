@@ -94,6 +94,13 @@ final class QueueObserver: Sendable {
             metadata: ["partition": "\(partition)", "count": "\(count)"])
     }
 
+    /// Logs only once, because a program may run a waiting line that none of its items use.
+    func refusing(because error: QueueError) {
+        let sentence: String = "The waiting line refuses all requests"
+        guard troubles.withLock({ $0.updateValue(.now, forKey: sentence) }) == nil else { return }
+        logger.warning("\(sentence)", metadata: ["error": "\(error)"])
+    }
+
     /// Logs each sentence at most once in 10 s. Sentences must be constant.
     func trouble(_ sentence: String, _ error: any Error) {
         let isDue = troubles.withLock { troubles in

@@ -317,6 +317,9 @@ public final class WaitingLine: Service, Sendable {
     /// `false`, new requests fail with ``ReservationError/Code/lineClosed``, so use it in your readiness probe.
     public var isRunning: Bool { board.isOpen }
 
+    /// Why no request could ever be served from this queue; `nil` if no such reason is known.
+    func queueRefusal() async -> QueueError? { await (queue as? RedisStreamQueue)?.versionRefusal() }
+
     /// The number of requests that are waiting to be written to the store.
     package var gathered: Int { intakes.reduce(0) { $0 + $1.gathered } }
 

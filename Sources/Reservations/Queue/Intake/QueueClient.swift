@@ -144,8 +144,10 @@ struct QueueClient: Sendable {
         _ claim: Claim, _ line: WaitingLine, by strategy: Strategy, until limit: ContinuousClock.Instant?
     ) async throws(ReservationError) -> (submission: Submission, news: AsyncStream<TicketNews>?) {
         let start = caller.clock.now
-        guard line.isRunning else {
+        let refusal: QueueError? = await line.queueRefusal()
+        guard line.isRunning, refusal == nil else {
             guard let outcome = await reserver.storedOutcome(of: claim) else {
+                if let refusal { throw ReservationError(.misconfigured, refusal.message) }
                 throw .lineClosed(hasEnded: line.board.isClosed)
             }
             let hold: Reservation = try await reserver.answer(

@@ -3,6 +3,7 @@ import Logging
 import Reactor
 import RedisLocks
 import ServiceLifecycle
+import Synchronization
 
 /// A queue for a ``WaitingLine`` that keeps each partition in a Redis stream.
 ///
@@ -58,6 +59,7 @@ public final class RedisStreamQueue: ReservationQueue, Service {
     private let channels: QueueChannels
     /// The server's clock for each partition. In a Cluster, partitions may be on different servers.
     private let clocks = OutlinedMutex<[Int: ServerClock]>([:])
+    private let version: QueueServerVersion = QueueServerVersion()
 
     /// Creates a queue for the Redis server at a URL.
     ///
@@ -98,13 +100,24 @@ public final class RedisStreamQueue: ReservationQueue, Service {
         do throws(RedisError) {
             router = try RedisRouter(
                 url: RedisURL(url), configuration: Self.connection(configuration, logger),
-                preamble: .queue(warning: logger),
+                preamble: .queue(warning: logger, noting: version),
                 reactor: reactor)
         } catch {
             reactor.stop()
             throw QueueError(.misconfigured, error.message)
         }
         channels = QueueChannels(router: router, logger: logger)
+    }
+
+    /// The error of a server that is known to be too old. It asks that server again, which may have been upgraded.
+    func versionRefusal() async -> QueueError? {
+        guard version.isTooOld.load(ordering: .relaxed) else { return nil }
+        do throws(QueueError) {
+            _ = try await lastPosition(of: 0)
+            return nil
+        } catch {
+            return error.code == .misconfigured ? error : nil
+        }
     }
 
     private static func connection(_ configuration: Configuration, _ logger: Logger) -> RedisConfiguration {

@@ -71,6 +71,11 @@ struct PartitionOwner {
             } catch let error as QueueError {
                 // Only an outage interrupts presence. Other errors do not affect the buyers in other partitions.
                 if error.code == .unavailable || error.isLoginOutage { line.interruptPresence() }
+                if let refusal = await line.queueRefusal() {
+                    line.observer.refusing(because: refusal)
+                    try await Task.sleep(for: .seconds(1))
+                    continue
+                }
                 try await recover(from: error, "The queue cannot be read", &ownership)
             } catch let error as StoreError {
                 // The batch may be too much for one transaction, so make it smaller: a timeout must not stop the line.

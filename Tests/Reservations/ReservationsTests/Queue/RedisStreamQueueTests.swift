@@ -330,6 +330,26 @@ struct RedisStreamQueueTests {
         }
     }
 
+    @Test("A waiting line refuses its buyers on such a server, until that is upgraded")
+    func lineOnOldServer() async throws {
+        try await RedisTestServer.with { server in
+            let real = try #require(try server.info("server")["redis_version"]).prefix(4)
+            try await FaultProxy.with(to: server.port) { proxy in
+                proxy.set(.replies, .replace("redis_version:\(real)", with: "redis_version:6.0."))
+                let queue = try RedisStreamQueue(proxy.url, configuration: .patient)
+                _ = try? await queue.lastPosition(of: 0)
+                try await withQueueRig(queue: queue) { rig, _ in
+                    let error = await #expect(throws: ReservationError.self) { try await rig.submit("ann") }
+                    #expect(error?.code == .misconfigured && error?.message.contains("Redis 6.2") == true)
+                    #expect(try await rig.line.lag().allSatisfy { $0.waiting == 0 })
+                    proxy.heal()
+                    try await waitUntil("a buyer is accepted") { (try? await rig.submit("bob")) != nil }
+                }
+                await queue.close()
+            }
+        }
+    }
+
     @Test("The error for a server that lacks a newer command names the required version")
     func oldServer() async throws {
         var options = RedisTestServer.Options()

@@ -41,7 +41,7 @@ struct RedisNodeAdmin {
                 continue
             }
             // In a Cluster another shard may have the slot of the boot record.
-            if index == 2, let serverError, serverError.deniesCommand || Redirection(serverError) != nil {
+            if index == 2, let serverError, serverError.deniesAccess || Redirection(serverError) != nil {
                 values.append(.array([.null, .null, .null, .null]))
                 continue
             }
@@ -346,4 +346,8 @@ struct RedisNodeAdmin {
             completion(node.response(to: results[results.count - 1], decode))
         }
     }
+}
+
+extension RedisServerError {
+    fileprivate var deniesAccess: Bool { deniesCommand || code == "NOPERM" }
 }

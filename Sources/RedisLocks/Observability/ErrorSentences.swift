@@ -107,7 +107,9 @@ extension LockError {
     {
         let names = request.terms.nameStrings
         let guardStatus: GuardStatus? = nodes.guardStatus(of: request.terms.names)
-        let hasOtherGuard: Bool = guardStatus != nil || request.terms.times.guardTime != nil
+        // A promotion is no restart, so it gets its own explanation even if there is a quarantine, too.
+        let meetsQuarantine: Bool = request.terms.times.guardTime != nil && nodes.lastPause?.isPromoted != true
+        let hasOtherGuard: Bool = guardStatus != nil || meetsQuarantine
         guard
             let reason = guardStatus?.sentence(for: reports[0])
                 ?? (hasOtherGuard ? nil : pause(reports[0], nodes.lastPause))

@@ -26,8 +26,13 @@ struct JobMemory {
         case (.occurrence(let occurrence), .occurrence(let verdict)):
             update(occurrence.name) {
                 $0.retention = max($0.retention, occurrence.retention)
-                guard verdict == .due, let runID = occurrence.runID else { return }
-                $0.run = "\(occurrence.instant) \(String(decoding: runID.bytes, as: UTF8.self))"
+                guard verdict == .due else { return }
+                if let runID = occurrence.runID {
+                    $0.run = "\(occurrence.instant) \(String(decoding: runID.bytes, as: UTF8.self))"
+                } else if $0.run?.hasPrefix("\(occurrence.instant) ") == true {
+                    // An operator has forgotten that run.
+                    $0.run = nil
+                }
             }
         case (.lastRun(let name, _), .lastRun(let run)): update(name) { $0.run = run?.record }
         case (.lastAttempt(let name, let written, let retention), .lastAttempt(let read)):

@@ -48,6 +48,8 @@ struct ProcessCheckStateMachine {
         var record: BootRecord
         /// Whether the server has this record's pause, and so enforces it.
         var isStored: Bool
+        /// Whether an acquire can look for a pause in the server's record.
+        let isReadable: Bool
         /// The process for which the view holds.
         let process: ServerProcess.ID
     }
@@ -192,7 +194,7 @@ struct ProcessCheckStateMachine {
         var record: BootRecord = decide(found, for: process, at: time)
         record.lifetimes.add(unsavedLifetime, at: time)
         let isStored: Bool = record.remainingPause(at: time) == found?.remainingPause(at: time)
-        view = View(record: record, isStored: isStored, process: process)
+        view = View(record: record, isStored: isStored, isReadable: true, process: process)
         guard record != found else { return settle(at: now) }
         if !mayWrite { errors = UnknownErrors() }
         guard mayWrite, writes < Self.mostWrites else { return endExchange(nil, at: now) }
@@ -253,7 +255,7 @@ struct ProcessCheckStateMachine {
         var record: BootRecord = decide(base, for: process, at: time)
         record.lifetimes.add(unsavedLifetime, at: time)
         let isStored: Bool = isReadable && record.remainingPause(at: time) == found?.remainingPause(at: time)
-        view = View(record: record, isStored: isStored, process: process)
+        view = View(record: record, isStored: isStored, isReadable: isReadable, process: process)
         return endExchange(nil, at: now)
     }
 

@@ -75,7 +75,7 @@ struct ReplicaWatchStateMachine {
             state = state.expecting(by: now + fixedTimers.checkTimeout)
             return [.read(epoch: epoch)]
         case .read(let reading, epoch): return judge(reading, at: now)
-        case .identified(let runID, epoch): return identified(runID)
+        case .identified(let runID, epoch): return identified(runID, at: now)
         case .read, .identified: return []
         }
     }
@@ -94,7 +94,7 @@ struct ReplicaWatchStateMachine {
     }
 
     private func nextCheck(after now: Instant) -> Instant {
-        guard schedule?.hasBacklog == true else { return now + fixedTimers.replicaCheckIntervalWithoutReplicas }
+        guard schedule?.mayFailOver == true else { return now + fixedTimers.replicaCheckIntervalWithoutReplicas }
         return now + fixedTimers.replicaCheckInterval
     }
 
@@ -104,11 +104,11 @@ struct ReplicaWatchStateMachine {
             let present = ServerProcess.ID(runID: process.runID, promotion: reading.promotion)
             guard !present.succeeds(process) else { return leave(because: "has been promoted") }
         }
-        let hadBacklog: Bool = schedule?.hasBacklog == true
+        let couldFailOver: Bool = schedule?.mayFailOver == true
         let isScheduled: Bool = schedule?.note(reading, at: now) == true
         if allowsGrants { return watch(from: now) + (isScheduled ? askAddress() : []) }
         // A replica may have been promoted and replaced meanwhile, so a full count proves nothing.
-        let question: [Action] = hadBacklog || schedule?.hasBacklog == true ? askAddress() : []
+        let question: [Action] = couldFailOver || schedule?.mayFailOver == true ? askAddress() : []
         guard isAskingAddress else { return watch(from: now) + [.resume] }
         let due: Instant = nextCheck(after: now)
         state = .catchingUp(due: due)
@@ -121,10 +121,13 @@ struct ReplicaWatchStateMachine {
         return [.askAddress(epoch: epoch)]
     }
 
-    private mutating func identified(_ runID: String?) -> [Action] {
+    private mutating func identified(_ runID: String?, at now: Instant) -> [Action] {
         isAskingAddress = false
         if let runID, runID != process.runID { return leave(because: "leads to another server process now") }
+        if runID != nil { schedule?.noteAnswer() }
         guard case .catchingUp(let due) = state else { return [] }
+        // Locks go on, because a server that is full or a slow name server must not stop them.
+        if runID == nil { schedule?.noteDoubt(at: now) }
         state = .watching(due: due)
         return [.resume]
     }

@@ -76,7 +76,11 @@ package final class RestartAwareNode: NodeDecorator {
         guard let permit = permit(for: request.ttl) else { return deferAcquire(until: deadline, completion) }
         var request: AcquireRequest = request
         request.checkedProcess = permit.process
-        if !hasQuarantine { request.restartRule = request.ignoresPause ? .off : permit.rule }
+        switch permit.rule {
+        // The script for a quarantine also looks for a recorded pause.
+        case .recordedPause where hasQuarantine, .off where hasQuarantine: break
+        default: request.restartRule = request.ignoresPause && !hasQuarantine ? .off : permit.rule
+        }
         node.send(.acquire(request), deadline: deadline) { [self, lifetime = request.ttl] response, reading in
             switch response {
             case .reply(.granted): stayUrgent(for: lifetime)
@@ -98,11 +102,14 @@ package final class RestartAwareNode: NodeDecorator {
         if let permit, lifetime <= permit.lifetime, timers.now < permit.end { return permit }
         guard check.machine.isComplete, remainingDelay == 0, replicas?.allowsGrant() != false else { return nil }
         check.handle(.leasing(lifetime: lifetime))
-        let ownPause: RestartRule? = remainingPause.map(RestartRule.ownPause)
-        permit = Permit(
-            process: view?.process.hashValue, rule: view?.isStored == true ? .recordedPause : ownPause ?? .off,
-            lifetime: lifetime, end: timers.now + (ownPause == nil ? .milliseconds(100) : .zero))
+        let validity: Duration = remainingPause == nil ? .milliseconds(100) : .zero
+        permit = Permit(process: view?.process.hashValue, rule: rule, lifetime: lifetime, end: timers.now + validity)
         return permit
+    }
+
+    private var rule: RestartRule {
+        if let remainingPause, view?.isStored == false { return .ownPause(remainingPause) }
+        return view?.isReadable == true ? .recordedPause : .off
     }
 
     /// The engine asks again with a new deadline, so that neither a check nor the delay uses up a request's time.

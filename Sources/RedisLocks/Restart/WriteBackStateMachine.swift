@@ -68,7 +68,8 @@ struct WriteBackStateMachine {
 
     /// What a process says before its write-back must not replace what we remember.
     mutating func remember(_ reply: NodeReply, to request: NodeRequest) {
-        if isCurrent { jobs.note(reply, to: request) }
+        guard isCurrent else { return }
+        if !errors.areLasting || request.changesJob { jobs.note(reply, to: request) }
     }
 
     private mutating func write() -> [Action] {
@@ -101,5 +102,16 @@ struct WriteBackStateMachine {
         state = .idle
         guard isConnected, isUnfinished else { return [.finish(failure)] }
         return [.planRetry(errors.retryDelay), .finish(failure)]
+    }
+}
+
+extension NodeRequest {
+    fileprivate var changesJob: Bool {
+        switch self {
+        case .occurrence(let occurrence): occurrence.runID != nil
+        case .lastRun(_, let forgotten): forgotten != nil
+        case .lastAttempt(_, let written, _): written != nil
+        default: false
+        }
     }
 }

@@ -3,8 +3,8 @@
 -- KEYS  n names; where the tokens are: a sequence, or lanes; the boot record (with the guard off any key of the same slot: it is not
 --       used)
 -- ARGV  1 owner, 2 T, the last token of the block that the client proposes to each of several nodes; 0: this server issues them,
---       3 ttl ms, 4 block (1 ... 1000; 0 asks only the guard), 5 guard ms, besides any pause in the boot record (0 = off: that is neither read nor written;
---       -1: only the pause in the boot record applies; less: the client knows of a pause of that many ms, and the record is not read),
+--       3 ttl ms, 4 block (1 ... 1000; 0 asks only the guard), 5 guard (positive: a quarantine of that many ms, and the pause
+--       in the boot record; -1: only that pause; 0: off; less: the client knows of a pause of that many ms, and the record is not read),
 --       6 run_id of this server process, 7 durable (0 or 1: the server writes with appendfsync always),
 --       8 ... with T the lane of each name (0 ... 1023); else how long an idle sequence is kept, in ms (0: for ever)
 -- Reply {status, T, ms, server us}; T is a decimal string, '' where there is none

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Eviction that is turned on while a client is connected", .timeLimit(.minutes(5)))
 struct EvictionTests {
-    private static let watchful = RedisLocks.Configuration.patient.with {
+    private static let watchful = RedisLocks.Configuration.renewing.with {
         $0.fixedTimers.evictionCheckInterval = .milliseconds(100)
     }
 
@@ -18,7 +18,7 @@ struct EvictionTests {
     }
 
     @Test(
-        "New locks are refused as for a new client until it is turned off, and holders go on",
+        "New locks are refused as for a new client until it is turned off, and a holder keeps renewing",
         arguments: [(1, RedisLocks.Configuration.FailoverGuard.automatic), (1, .on(replicas: 0)), (3, .automatic)])
     func refused(count: Int, failoverGuard: RedisLocks.Configuration.FailoverGuard) async throws {
         let configuration = Self.watchful.with { $0.failoverGuard = failoverGuard }
@@ -40,6 +40,7 @@ struct EvictionTests {
                     }
                     #expect(error?.message == newcomer?.message)
                 }
+                try await lease.waitForRenewal()
                 try await lease.release()
                 for server in servers { try server.command("CONFIG", "SET", "maxmemory-policy", "noeviction") }
                 try await waitUntil("locks are granted again") { await refusal(by: locks) == nil }

@@ -28,6 +28,8 @@ struct BootRecordTests {
                 try await $0.withLock("a") { _ in }
                 try server.command("CLIENT", "KILL", "USER", "limited")
                 try await $0.withLock("a") { _ in }
+                let status = try await $0.status(of: "a")
+                #expect(status.nodes[0].warnings.count == 1 && status.nodes[0].warnings[0].contains("NOPERM"))
             }
         }
         #expect(log.warnings(mentioning: "NOPERM").count == 1)
@@ -45,6 +47,32 @@ struct BootRecordTests {
                 for _ in 0..<2 {
                     #expect(try await locks.attempt("a").attempt == .paused)
                     #expect(try await locks.status(of: "a").nodes[0].warnings.count == 1)
+                }
+            }
+        }
+    }
+
+    @Test("Such a user also honors a pause that outlasts its own")
+    func readerWithOwnPause() async throws {
+        var options = RedisTestServer.Options()
+        options.users = ["limited on >secret ~* +@all -hset"]
+        try await RedisTestServer.with(options) { server in
+            // The pause for this ttl lasts about two seconds.
+            let configuration = RedisLocks.Configuration.patient.with {
+                ($0.ttl, $0.nodeTimeout) = (.milliseconds(100), nil)
+            }
+            let nodes = LockNodes.node(server.url(user: "limited", password: "secret"))
+            try await RedisLocks.with(nodes, configuration: configuration) { locks in
+                try await locks.connect()
+                try server.restartEmpty()
+                try await locks.connect()
+                let now = try #require(Int64(server.info("server")["server_time_usec"] ?? "")) / 1000
+                try server.command("HSET", "redis-locks:boot", "pause_end", "\(now + 62_000)")
+                try await waitUntil("the client has met the longer pause") {
+                    let error = await #expect(throws: LockError.self) {
+                        try await locks.acquire("a", ttl: .seconds(60), wait: .zero)
+                    }
+                    return error?.remainingPause ?? .seconds(60) > .seconds(3)
                 }
             }
         }

@@ -52,7 +52,9 @@ struct PromotionTests {
     @Test("A client that was suspended during the failover gets no lock from the old primary")
     func suspendedClient() async throws {
         try await withPair { primary, replica, address in
-            try await RedisLocks.with(.node(address.url), configuration: .watchful) { locks in
+            // A check that is under way when the client stops must be overdue, too.
+            let configuration = RedisLocks.Configuration.watchful.with { $0.fixedTimers.checkTimeout = .seconds(1) }
+            try await RedisLocks.with(.node(address.url), configuration: configuration) { locks in
                 try await locks.withLock("first") { _ in }
                 let resumption = DispatchSemaphore(value: 0)
                 defer { resumption.signal() }
@@ -68,7 +70,7 @@ struct PromotionTests {
                 try replica.command("REPLICAOF", "NO", "ONE")
                 address.lead(to: replica.port)
                 async let attempt = locks.attempt("a").attempt
-                try await waitUntil("the check is overdue") { ContinuousClock.now - start > .milliseconds(1600) }
+                try await waitUntil("the check is overdue") { ContinuousClock.now - start > .milliseconds(2100) }
                 resumption.signal()
                 #expect(try await attempt == .paused)
                 #expect(try primary.command("EXISTS", "a") == "0")

@@ -35,6 +35,10 @@ struct AddressScheduleTests {
             testDescription: "A backup counts as a missing replica, until Redis drops its backlog",
             replicas: { (200..<800).contains($0) ? 0 : nil }, questions: search(from: 200, for: 600)),
         Row(
+            testDescription: "Without a backlog, the search for a real replica goes on slowly, for five minutes",
+            replicas: { $0 < 200 ? 1 : $0 < 210 ? 0 : nil },
+            questions: newConnection + search(from: 200, for: 10) + stride(from: 219, to: 500, by: 10)),
+        Row(
             testDescription: "A replica that has left before the handshake is missing, too", replicas: { _ in 0 },
             questions: Array(search(from: 0).dropFirst())),
         Row(

@@ -42,6 +42,9 @@ struct JobMemoryTests {
         Row(
             testDescription: "A forgotten run replaces the run", exchanges: [recorded, reading("4 forgotten")],
             job: RememberedJob(name: name, run: "4 forgotten")),
+        Row(
+            testDescription: "A run that is due again is forgotten", exchanges: [recorded, asking(.due, runID: nil)],
+            job: nil),
         Row(testDescription: "A job whose record is gone is forgotten", exchanges: [recorded, reading("")], job: nil),
         Row(
             testDescription: "An attempt that was written is remembered",

@@ -29,6 +29,7 @@ struct ReplicaWatchStateMachineTests {
 
     static let resumed: [Step] = [(60_000, .grantWanted)]
     static let asking = resumed + [(60_000, .read(reading(1), epoch: 2))]
+    static let nextCheck: [Step] = [(61_000, .timerFired), (61_000, .read(reading(1), epoch: 2))]
 
     static let rows = [
         Row(testDescription: "A full count needs no question", steps: check(finding: reading(1)), actions: "timer"),
@@ -84,7 +85,13 @@ struct ReplicaWatchStateMachineTests {
                 (61_500, .identified(runID: nil, epoch: 2)),
             ], actions: "resume"),
         Row(
-            testDescription: "If it has moved, they wait until the connection is gone",
+            testDescription: "Such an address is asked again, despite a full count",
+            steps: asking + [(60_000, .identified(runID: nil, epoch: 2))] + nextCheck, actions: "timer ask"),
+        Row(
+            testDescription: "One that has responded is not",
+            steps: asking + [(60_000, .identified(runID: "own", epoch: 2))] + nextCheck, actions: "timer"),
+        Row(
+            testDescription: "If it has moved, grants wait until the connection is gone",
             steps: asking + [(60_000, .identified(runID: "other", epoch: 2)), (60_000, .disconnected)],
             actions: "cancel resume"),
         Row(

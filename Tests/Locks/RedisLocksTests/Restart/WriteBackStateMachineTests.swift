@@ -73,12 +73,12 @@ struct WriteBackStateMachineTests {
         #expect(machine.isCurrent == row.isCurrent)
     }
 
-    @Test("What a new process says before its write-back is not remembered")
-    func uncheckedProcess() {
+    @Test("What a new process says before a successful write-back is not remembered", arguments: [[second], refused])
+    func uncheckedProcess(events: [Event]) {
         var machine = WriteBackStateMachine()
         _ = machine.handle(Self.connected("first"))
         machine.remember(JobMemoryTests.recorded.reply, to: JobMemoryTests.recorded.request)
-        _ = machine.handle(Self.second)
+        for event in events { _ = machine.handle(event) }
         let missing = JobMemoryTests.reading("")
         machine.remember(missing.reply, to: missing.request)
         #expect(machine.jobs.all.map(\.run) == ["5 run"])

@@ -44,7 +44,18 @@ package struct DetachedLock: Sendable {
         -> OneShot.Answer
     {
         var configuration = shot.nodes.configuration(ttl: ttl)
-        let budget: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: configuration.ttl)
+        var budget: Duration = wait ?? shot.nodes.defaultWait(.seconds(30), outlasting: configuration.ttl)
+        if handle == nil, needsDurableServer(for: ttl) {
+            let end: ContinuousClock.Instant = .now + budget
+            // A client that takes locks would record this ttl, which lengthens the next pause for everybody.
+            var reader: RedisLocks.Configuration = configuration
+            reader.takesLocks = false
+            let verdict: OneShot.Answer = await shot.withLocks(reader) { locks in
+                try await isDurable(locks, by: end) ? (.success, nil) : (.configuration, refusal(of: ttl))
+            }
+            guard verdict.status == .success else { return verdict }
+            budget = max(end - .now, .zero)
+        }
         configuration.holderName = holderName ?? ThisProcess.holderName
         configuration.wait = .upTo(budget)
         configuration.waitsOutPauses = wait == nil
@@ -53,14 +64,8 @@ package struct DetachedLock: Sendable {
             if let handle {
                 return try await detach(locks.acquire(key, resuming: handle, wait: .upTo(budget)), from: locks)
             }
-            let end: ContinuousClock.Instant = .now + budget
-            var rest: Duration = budget
-            if needsDurableServer(for: ttl) {
-                guard try await isDurable(locks, by: end) else { return (.configuration, refusal(of: ttl)) }
-                rest = max(end - .now, .zero)
-            }
             await EnclosingLocks(keyPrefix: shot.nodes.keyPrefix).warnOfDeadlock(on: key, share: .whole, asking: locks)
-            return try await detach(locks.acquire(key, wait: .upTo(rest)), from: locks)
+            return try await detach(locks.acquire(key), from: locks)
         }
     }
 
@@ -85,7 +90,7 @@ package struct DetachedLock: Sendable {
     private func refusal(of ttl: Duration) -> String {
         "--ttl is \(ttl.forPeople), but the server does not show that it syncs every write, so after a crash someone "
             + "else could get the lock while it is held. Set appendonly yes and appendfsync always, and pass --durable "
-            + "if the server hides these settings. Or use redislock run, which renews a short lock, or a --ttl of at "
+            + "if your Redis user may not read these settings. Or use redislock run, which renews a short lock, or a --ttl of at "
             + "most 60s. To accept the risk, pass --unsafe-allow-long-ttl"
     }
 

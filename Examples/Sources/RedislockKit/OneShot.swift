@@ -61,7 +61,7 @@ package struct OneShot: Sendable {
 
     /// Makes a periodic job's last run due again. Without `confirmed`, it only shows the last run.
     package func forgetLastRun(of key: String, confirmed: Bool) async -> Answer {
-        await withLocks(configuration(for: confirmed ? .locking : .writing)) { locks in
+        await withLocks(configuration(for: confirmed ? .locking : .reading)) { locks in
             guard confirmed else {
                 try await locks.connect()
                 let runs = StatusReport(try await locks.status(of: key)).runs
@@ -96,7 +96,7 @@ package struct OneShot: Sendable {
 
     /// Removes a lock. Without `confirmed`, it only shows the lock's status.
     package func breakLock(_ key: String, confirmed: Bool) async -> Answer {
-        await withLocks(configuration(for: .writing)) { locks in
+        await withLocks(configuration(for: confirmed ? .writing : .reading)) { locks in
             guard confirmed else {
                 try await locks.connect()
                 let status: LockStatus = try await locks.status(of: key)

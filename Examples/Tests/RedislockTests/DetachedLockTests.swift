@@ -92,6 +92,7 @@ struct DetachedLockTests {
             let result = try await Tool.ask("acquire --key job --ttl 61s \(flag)", on: server.url)
             #expect(
                 try result.status == status && (server.command("EXISTS", "job") == "1") == (status == 0), "\(result)")
+            #expect(try status == 0 || server.command("DBSIZE") == "0")
             let ways = ["appendfsync always", "--durable", "redislock run", "--unsafe-allow-long-ttl"]
             #expect(status == 0 ? result.errors.isEmpty : ways.allSatisfy(result.errors.contains), "\(result)")
         }

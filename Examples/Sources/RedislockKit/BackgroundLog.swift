@@ -1,7 +1,12 @@
 import Dispatch
-import Foundation
 import Logging
 import RedisLocks
+
+#if canImport(Darwin)
+    import Darwin
+#elseif canImport(Glibc)
+    import Glibc
+#endif
 
 /// Writes the log to stderr from its own queue.
 ///

@@ -53,6 +53,37 @@ local function tokens(count)
   return acquire({KEYS[5], KEYS[6]}, arguments)
 end
 
+-- These change nothing. A user who may run just the plain lock's commands fails here, and not halfway.
+local function check_permissions()
+  redis.call('HDEL', tickets, '')
+  redis.call('ZRANK', order, '')
+  redis.call('PEXPIREAT', order, digits(now + 2 * 86400000))
+end
+
+local function set_token(ticket, reply)
+  ticket.token = digits(math.max(tonumber(ticket.token or 0), tonumber(reply[1] == 1 and reply[2] or ARGV[12])))
+  ticket.proposed = reply[1] == 2 or nil                     -- refused here: only a renewal shows that other nodes accepted it
+end
+
+-- The short way in, for a free name. It writes what the full logic below would, with half the commands, and leaves errors to that.
+local may_enter = asks and role ~= 'plain' and not ARGV.pause and ARGV[5] + 0 <= ARGV[6] + 0
+local is_free = may_enter and redis.call('EXISTS', gate, tickets, order, expiries) == 0
+local grant = is_free and select(2, pcall(tokens, '1'))
+if type(grant) == 'table' and (grant[1] == 1 or grant[1] == 2) then
+  check_permissions()
+  local number, last = digits(us), digits(now + ARGV[4] + 1)
+  local ticket = {weight = ARGV[5] + 0, limit = ARGV[6] + 0, role = role, metadata = ARGV[10], attempt = attempt,
+                  channel = ARGV[8], number = ARGV[7] ~= '0' and ARGV[7] or number, admitted = true}
+  local queue = {count = 1, explicit = 1, admitted = 1, weight = ticket.weight, number = number, gate = 'tickets:' .. number}
+  set_token(ticket, grant)
+  redis.call('ZADD', order, '+inf', '', digits(ADMITTED + ticket.limit), owner)
+  redis.call('ZADD', expiries, '+inf', '', digits(now + ARGV[4]), owner)
+  redis.call('HSET', tickets, 'queue', cjson.encode(queue), owner, cjson.encode(ticket))
+  redis.call('SET', gate, queue.gate)
+  for i = 1, 4 do redis.call('PEXPIREAT', KEYS[i], last) end
+  return grant
+end
+
 local pause = ARGV.pause or asks and ARGV[15] ~= '0' and tokens('0')
 -- One of several nodes keeps no ticket meanwhile, for the others may grant it, and its holder would not release it here.
 if pause and (operation ~= 'take' or ARGV[12] ~= '0') then return pause end
@@ -65,12 +96,16 @@ if mine and mine.attempt > attempt then return refusal end
 -- Plain locks join only the tickets of explicit modes, so that the queue ends with those.
 if not mine and not reclaims and (not asks or role == 'plain' and not (queue and queue.explicit > 0)) then return refusal end
 
--- These change nothing. A server that is out of memory judges a script by its first write, and so refuses only new tickets. And a user
--- who may run just the plain lock's commands fails here, and not halfway.
+-- The short way out, for a live holder who has the only ticket.
+local is_last = operation == 'leave' and queue.count == 1 and mine.token and mine.attempt == attempt and holder == queue.gate
+if is_last and select(2, member(expiries, 0)) >= now then
+  redis.call('DEL', gate, tickets, order, expiries)
+  return 1
+end
+
+-- This changes nothing. A server that is out of memory judges a script by its first write, and so refuses only new tickets.
 if not mine then redis.call('ZADD', order, 'XX', '+inf', '') end
-redis.call('HDEL', tickets, '')
-redis.call('ZRANK', order, '')
-redis.call('PEXPIREAT', order, digits(now + 2 * 86400000))
+check_permissions()
 
 if not queue then
   queue = {count = 0, explicit = 0, admitted = 0, weight = 0, number = '0'}
@@ -240,8 +275,7 @@ if pause or not is_granted then return pause or reply end
 -- Last, when the queue is whole: this fails on a key of another type.
 reply = tokens('1')
 if (reply[1] == 1 or reply[1] == 2) and redis.call('EXISTS', tickets) == 1 then
-  mine.token = digits(math.max(tonumber(mine.token or 0), tonumber(reply[1] == 1 and reply[2] or ARGV[12])))
-  mine.proposed = reply[1] == 2 or nil                       -- refused here: only a renewal shows that other nodes accepted it
+  set_token(mine, reply)
   write(owner, mine)
 end
 return reply

@@ -100,6 +100,20 @@
             #expect(try server.redis.command("EXISTS", "x") == "0")
         }
 
+        @Test(
+            "A ticket that has its name to itself takes the short ways in and out",
+            arguments: [LockTicket(), LockTicket(limit: 8)])
+        func shortWays(ticket: LockTicket) async throws {
+            let server = try await QueueServer.started()
+            let caller = try QueueCaller(ticket)
+            // The first grant also creates the sequence of tokens.
+            for request in [caller.take, caller.leave] { try server.execute(request) }
+            let (entry, exit) = (try count(caller.take, on: server), try count(caller.leave, on: server))
+            #expect(entry.0.grantedToken != nil && exit.0 == .reply(.released(1)))
+            #expect(entry.commands <= 18)
+            #expect(exit.commands <= 9)
+        }
+
         private func count(_ request: NodeRequest, on server: QueueServer) throws -> (NodeResponse, commands: Int) {
             try server.redis.command("CONFIG", "RESETSTAT")
             return (try server.execute(request), try server.redis.commands().values.reduce(0, +))

@@ -56,6 +56,10 @@ redis_locks_file redis_locks_postgresql_row_locks = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/row-locks.sql"
     , 0};
 
+redis_locks_file redis_locks_postgresql_lock_last = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/lock-last.sql"
+    , 0};
+
 redis_locks_file redis_locks_postgresql_resolve = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/resolve.sql"
     , 0};

@@ -64,13 +64,13 @@ enum Answers {
         let seen: Int64
     }
 
-    /// - Parameter created: when a hold begins, in microseconds.
+    /// - Parameter created: when a hold begins, in microseconds, unless `answer` has that time.
     static func outcome(
         of claim: Claim, _ outcome: String?, _ answer: String?, created: String?
     ) throws(StoreError) -> ClaimOutcome {
         switch outcome {
         case "held":
-            let start = try number(created)
+            let start = try number(answer ?? created)
             let total = microseconds(in: claim.totalHold)
             return .held(
                 Reservation(

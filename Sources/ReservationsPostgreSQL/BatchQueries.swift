@@ -4,8 +4,7 @@ import Reservations
 /// The statements that decide or read for many calls at once.
 final class BatchQueries: Sendable {
     private let client: PostgreSQLClient
-    /// The transaction that had the turn when a wait for it last timed out. It is not waited for again.
-    private let slowTransaction: OutlinedMutex<String> = OutlinedMutex("")
+    private let history: OutlinedMutex<TurnHistory> = OutlinedMutex(TurnHistory())
 
     init(client: PostgreSQLClient) {
         self.client = client
@@ -113,7 +112,7 @@ final class BatchQueries: Sendable {
         }
     }
 
-    /// Runs a batch after waiting for its turn. That wait does not count against the pool's limit on row waits, because
+    /// Runs a batch that waits for its turn. That wait does not count against the pool's limit on row waits, because
     /// it is bounded, and batches must keep taking turns while other calls are blocked on rows.
     private func runInTurn(_ statement: Statement, limit: Duration, lockTimeout: Duration?, isUrgent: Bool)
         async throws(DatabaseError)
@@ -121,14 +120,19 @@ final class BatchQueries: Sendable {
     {
         let settings = client.configuration
         let wait = min(limit, lockTimeout ?? settings.lockTimeout, settings.statementTimeout / 4)
-        let request = [ClientConfiguration.milliseconds(wait), slowTransaction.withLock { $0 }]
+        let before: TurnHistory = history.withLock { $0 }
+        let request: [String?] = [
+            ClientConfiguration.milliseconds(wait), before.slowTransaction,
+            Statement.array(before.obstructedBuckets(at: .now)),
+        ]
         let statements = [
-            Statement("SELECT request_turn($1, $2)", request), statement,
-            Statement("SELECT current_setting('reservations.slow_transaction')"),
+            Statement("SELECT request_late_turn($1, $2, $3)", request), statement,
+            Statement(
+                "SELECT current_setting('reservations.slow_transaction'), current_setting('reservations.obstacles')"),
         ]
         let results = try await client.run(statements, mayCommit: true, isUrgent: isUrgent)
-        let id: String = results.last?[0, 0] ?? ""
-        slowTransaction.withLock { $0 = id }
+        let obstacles: [Int64] = (results.last?[0, 1] ?? "").split(separator: " ").compactMap { Int64($0) }
+        history.withLock { $0.record(slowTransaction: results.last?[0, 0] ?? "", obstacles: obstacles, at: .now) }
         return results.dropLast().last
     }
 

@@ -50,6 +50,7 @@ extern redis_locks_file redis_locks_postgresql_payments;
 extern redis_locks_file redis_locks_postgresql_queue;
 extern redis_locks_file redis_locks_postgresql_resolve_batch;
 extern redis_locks_file redis_locks_postgresql_row_locks;
+extern redis_locks_file redis_locks_postgresql_lock_last;
 extern redis_locks_file redis_locks_postgresql_resolve;
 extern redis_locks_file redis_locks_postgresql_rights;
 extern redis_locks_file redis_locks_postgresql_schema_6;

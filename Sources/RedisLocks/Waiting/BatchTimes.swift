@@ -28,4 +28,14 @@ package enum BatchTimes {
     package static let turnPeriod: Duration = stall * 6
     /// In a slow process, it wastes a slow write.
     package static let slowTurnPeriod: Duration = slowestWrite * 5
+    /// While the conflicts continue, each period is this many times as long as the one before.
+    package static let turnPeriodGrowth: Int = 4
+    /// After a rush, batches are back to running side by side within this time.
+    package static let longestTurnPeriod: Duration = turnPeriod * 16
+    /// A call may wait for others for this fraction of the latest batch's time, which its caller hardly notices.
+    package static let lingerFraction: Double = 0.1
+    /// If batches are so quick that the wait would be shorter, calls start at once.
+    package static let lingers: ClosedRange<Duration> = .milliseconds(2) ... .milliseconds(20)
+    /// A bucket that has made a batch start over is locked first for this long, which covers many batches.
+    package static let obstruction: Duration = stall * 2
 }

@@ -64,8 +64,12 @@ struct BatchScheduler<Key: Hashable, Call> {
         /// The buckets of waiting carts. Later calls must not take them, or a cart of two popular buckets could starve.
         var reserved: Set<Int> = []
         var tickAt: ContinuousClock.Instant?
+        /// No batch starts before this time. See ``TurnPolicy/linger``.
+        var lingersUntil: ContinuousClock.Instant?
 
-        var hasFreePlace: Bool { running.count < limits.places && running.last?.role.turnWait == nil }
+        var hasFreePlace: Bool {
+            running.count < limits.places && running.last?.role.turnWait == nil && lingersUntil == nil
+        }
 
         mutating func holdsBack(_ buckets: [Int]) -> Bool {
             let isTaken = { [load, reserved, limits] in
@@ -143,7 +147,7 @@ struct BatchScheduler<Key: Hashable, Call> {
         _ call: Call, buckets: [Int], to key: Key, limits: @autoclosure () -> BatchLimits,
         at now: ContinuousClock.Instant
     ) -> Actions {
-        var queue = queues.removeValue(forKey: key) ?? Queue(limits: limits())
+        var queue = queues.removeValue(forKey: key) ?? newQueue(limits: limits(), at: now)
         guard queue.hasFreePlace, !queue.holdsBack(buckets) else {
             queue.waiting.append((call, buckets))
             return store(&queue, as: key, starting: [])
@@ -170,6 +174,7 @@ struct BatchScheduler<Key: Hashable, Call> {
     mutating func tick(_ key: Key, at now: ContinuousClock.Instant) -> Actions {
         guard var queue = queues.removeValue(forKey: key) else { return Actions() }
         queue.tickAt = queue.tickAt.flatMap { $0 > now ? $0 : nil }
+        queue.lingersUntil = queue.lingersUntil.flatMap { $0 > now ? $0 : nil }
         while let index = queue.running.firstIndex(where: { $0.stallsAt.map { $0 <= now } ?? false }) {
             queue.vacate(at: index)
             queue.stalled += 1
@@ -186,6 +191,11 @@ struct BatchScheduler<Key: Hashable, Call> {
     /// Takes out waiting calls that want one of these buckets.
     mutating func removeAll(from key: Key, wanting buckets: Set<Int>, where isAnswered: (Call) -> Bool) {
         queues[key]?.waiting.removeAll { !buckets.isDisjoint(with: $0.buckets) && isAnswered($0.call) }
+    }
+
+    private func newQueue(limits: BatchLimits, at now: ContinuousClock.Instant) -> Queue {
+        guard limits.mayTakeTurns, turns.takesTurns(at: now) else { return Queue(limits: limits) }
+        return Queue(limits: limits, lingersUntil: turns.linger.map { now + $0 })
     }
 
     private mutating func fillPlaces(of queue: inout Queue, _ key: Key, at now: ContinuousClock.Instant) -> Actions {
@@ -205,16 +215,16 @@ struct BatchScheduler<Key: Hashable, Call> {
         return queue.start(waiters, as: latestBatch, turns: turns, at: now)
     }
 
-    /// Keeps the queue while it has batches, and asks for a tick while calls wait behind one that may stall.
+    /// Keeps the queue while it has batches, and asks for a tick while calls linger or wait behind one that may stall.
     private mutating func store(_ queue: inout Queue, as key: Key, starting batches: [Batch]) -> Actions {
         var actions = Actions(start: batches)
-        if !queue.waiting.isEmpty, let next = queue.running.lazy.compactMap(\.stallsAt).min(),
+        if !queue.waiting.isEmpty, let next = queue.lingersUntil ?? queue.running.lazy.compactMap(\.stallsAt).min(),
             queue.tickAt.map({ next < $0 }) ?? true
         {
             queue.tickAt = next
             actions.tickAt = next
         }
-        if queue.running.count + queue.stalled > 0 { queues[key] = queue }
+        if queue.running.count + queue.stalled > 0 || queue.lingersUntil != nil { queues[key] = queue }
         return actions
     }
 }

@@ -4,7 +4,7 @@ package enum BatchMode: Equatable, Sendable {
     case wait
     /// The batch leaves out the members that would have to wait.
     case skip
-    /// The batch waits up to `wait` until no other batch of this mode is running, and then proceeds as in ``skip``.
+    /// Like ``skip``, but the batch waits up to `wait` until no other batch of this mode has buckets locked.
     case takeTurn(wait: Duration)
 }
 

@@ -284,7 +284,7 @@ public struct LedgerEntry: Hashable, Sendable, Codable {
 
     /// The entry's sequence number, which is greater for entries that were written later.
     ///
-    /// On PostgreSQL, an entry may become visible after one with a greater number. See
+    /// On PostgreSQL, an entry may take effect and become visible after one with a greater number. See
     /// ``ReservationService/ledger(ofItem:after:limit:)``.
     public let sequence: Int64
     /// The bucket that was changed.

@@ -29,7 +29,7 @@ package enum SchemaSource {
     /// Raise the revision with every new step and every change to a function's code. Released versions keep calling
     /// the functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
     /// because a call that is running during the migration may still need it.
-    package static let revision = 14
+    package static let revision = 15
 
     /// Each version's first revision, which tells the version of a schema without rows. Add one with each step.
     static let firstRevisions: KeyValuePairs<Int, Int> = [7: 3, 8: 6, 9: 9, 10: 12, 11: 13]
@@ -57,7 +57,7 @@ package enum SchemaSource {
         redis_locks_postgresql_audit, redis_locks_postgresql_queue, redis_locks_postgresql_decide,
         redis_locks_postgresql_inventory, redis_locks_postgresql_orders, redis_locks_postgresql_erase,
         redis_locks_postgresql_seats, redis_locks_postgresql_row_locks, redis_locks_postgresql_interface,
-        redis_locks_postgresql_payments,
+        redis_locks_postgresql_payments, redis_locks_postgresql_lock_last,
     ].map(text)
 
     /// What a migration runs, in this order. A part with a version is for schemas below that version, and the others are for all.

@@ -177,6 +177,13 @@ BEGIN
 END
 $$;
 
+-- Whether neither the limit on holds nor an item's terms can refuse this holder. The terms cannot refuse a buyer who has
+-- no holds or purchases and stays within the allowance.
+CREATE OR REPLACE FUNCTION is_within_limits(p_holds bigint, p_has_bought boolean, p_units bigint, p_limit bigint, p_allowance bigint)
+    RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+    SELECT (p_limit IS NULL OR p_holds < p_limit) AND (p_allowance IS NULL OR p_units <= p_allowance AND p_holds = 0 AND NOT p_has_bought)
+$$;
+
 -- Decides the undecided members in order, and writes the holds. The caller has locked their requests.
 -- Members that clearly fit are granted from counters in memory, and written together. Any other member is checked by
 -- `claim_refusal`. If that check depends on grants that are not written yet, they are written first, so that a refusal
@@ -227,7 +234,7 @@ BEGIN
         holder := array_position(p_holders, p_holders[m]);
         a := p_firsts[m];
         z := p_lasts[m];
-        fits := NOT facts.is_known[m] AND (p_limits[m] IS NULL OR holds[holder] < p_limits[m]);
+        fits := NOT facts.is_known[m];
         is_current := true;
         must_write := coalesce(latest_grants[holder] >= unwritten[1], false);
         units := 0;
@@ -244,8 +251,7 @@ BEGIN
             allowance := least(allowance, p_allowances[line]);
         END LOOP;
         fits := fits AND is_current AND NOT is_outside_window;
-        -- An item's terms cannot refuse a buyer who has no holds or purchases and stays within the allowance.
-        IF NOT fits OR allowance IS NOT NULL AND (units > allowance OR holds[holder] > 0 OR facts.has_bought[m]) THEN
+        IF NOT fits OR NOT is_within_limits(holds[holder], facts.has_bought[m], units, p_limits[m], allowance) THEN
             IF must_write THEN
                 PERFORM write_holds(
                     unwritten, p_ids, p_holders, p_ttls, p_totals, p_firsts, p_lasts, p_kinds, p_buckets, p_quantities, p_token, moment);

@@ -128,12 +128,13 @@ END
 $$;
 
 -- Runs as its own transaction. Returns an outcome and an answer for each member, and the time at which the holds begin.
+-- A hold that begins at another time has that time as its answer.
 -- A member with the outcome 'again' has changed nothing and must retry. Each strategy passes its own parameter:
 --   pessimistic   p_lock_timeout limits the wait for a lock
 --   optimistic    p_versions: a cart is held only if its buckets have not changed since they were read
 --   fenced        p_token: a cart is held only if its buckets have seen no greater token, and stores this token in them
--- Lock order: the turn (see `take_turn`), requests, holders, buckets. Functions are called in assignments, which avoids
--- starting an executor for each call.
+-- Lock order: requests, holders, buckets. Functions are called in assignments, which avoids starting an executor for
+-- each call.
 CREATE OR REPLACE FUNCTION claim_batch(
     p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
@@ -149,6 +150,8 @@ DECLARE
     keys record;
     result record;
     undecided int[];
+    ids uuid[] := p_ids;
+    holders text[] := p_holders;
     -- The members whose key belongs to a waiting-line ticket that had no effect.
     tickets int[] := '{}';
     m int;
@@ -170,7 +173,7 @@ BEGIN
     IF cardinality(undecided) = 0 THEN
         RETURN;
     END IF;
-    IF current_setting('reservations.turn_wait', true) <> '' THEN
+    IF takes_turn_first() THEN
         PERFORM take_turn();
     END IF;
     -- A member is admitted only if no other request has its key.
@@ -183,9 +186,22 @@ BEGIN
             outcomes[m] := 'again';
         END IF;
     END LOOP;
+    IF locks_last() AND array_position(outcomes, NULL) IS NOT NULL THEN
+        IF p_token IS NULL AND p_versions IS NULL THEN
+            result := claim_before_turn(
+                ids, holders, p_ttls, p_totals, p_limits, p_firsts, p_lasts, p_kinds, p_items, p_quantities, lines.buckets,
+                lines.allowances, outcomes, answers);
+            ids := result.ids;
+            holders := result.holders;
+            outcomes := result.outcomes;
+            answers := result.answers;
+        ELSE
+            PERFORM take_turn();
+        END IF;
+    END IF;
     IF array_position(outcomes, NULL) IS NOT NULL THEN
         result := admit(
-            p_ids, p_holders, p_ttls, p_totals, p_limits, p_firsts, p_lasts, p_kinds, p_items, p_labels, p_nights, p_quantities,
+            ids, holders, p_ttls, p_totals, p_limits, p_firsts, p_lasts, p_kinds, p_items, p_labels, p_nights, p_quantities,
             p_versions, lines.buckets, lines.allowances, p_token, waits_for_holder, outcomes, answers);
         outcomes := result.outcomes;
         answers := result.answers;

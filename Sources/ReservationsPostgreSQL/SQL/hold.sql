@@ -16,12 +16,27 @@ BEGIN
 END
 $$;
 
--- Creates the holds of these members.
+-- Creates the holds of these members. The caller has locked the buckets.
 CREATE OR REPLACE FUNCTION write_holds(
     p_members int[], p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_firsts int[], p_lasts int[],
     p_kinds text[], p_buckets bigint[], p_quantities bigint[], p_token bigint, p_moment timestamptz
 ) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+    taken CONSTANT record := insert_holds(
+        p_members, p_ids, p_holders, p_ttls, p_totals, p_firsts, p_lasts, p_kinds, p_buckets, p_quantities, p_token, p_moment);
+BEGIN
+    PERFORM add_held(taken.bucket_ids, taken.sums, p_token);
+END
+$$;
+
+-- Writes the holds of these members, except for the buckets' counters. Returns the arguments for `add_held`.
+CREATE OR REPLACE FUNCTION insert_holds(
+    p_members int[], p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_firsts int[], p_lasts int[],
+    p_kinds text[], p_buckets bigint[], p_quantities bigint[], p_token bigint, p_moment timestamptz,
+    OUT bucket_ids bigint[], OUT sums bigint[]
+) LANGUAGE plpgsql AS $$
+DECLARE
+    taken record;
     member int;
     expires timestamptz;
     -- An element for each line of each member.
@@ -47,30 +62,49 @@ BEGIN
             seats := array_append(seats, p_kinds[line] = 'seat');
         END LOOP;
     END LOOP;
-    PERFORM take_units(ids, holders, ends, buckets, quantities, seats, p_token);
+    PERFORM insert_lines(ids, holders, ends, buckets, quantities, seats, p_token);
+    taken := sum_by_bucket(buckets, quantities);
+    bucket_ids := taken.ids;
+    sums := taken.sums;
 END
 $$;
 
--- Writes the lines and ledger entries of new reservations, and updates each bucket once. The caller has locked the
--- buckets. Each array has an element for each line. Several unnest() calls in one SELECT list advance together, and
--- avoid the copy that unnest() in FROM makes.
+-- Gives new reservations their units. The caller has locked the buckets. The arguments are those of `insert_lines`.
 CREATE OR REPLACE FUNCTION take_units(
     p_ids uuid[], p_actors text[], p_ends timestamptz[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_token bigint
-) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     taken CONSTANT record := sum_by_bucket(p_buckets, p_quantities);
+BEGIN
+    PERFORM insert_lines(p_ids, p_actors, p_ends, p_buckets, p_quantities, p_seats, p_token);
+    PERFORM add_held(taken.ids, taken.sums, p_token);
+END
+$$;
+
+-- Writes the lines and ledger entries of new reservations. Each array has an element for each line. Several unnest()
+-- calls in one SELECT list advance together, and avoid the copy that unnest() in FROM makes.
+CREATE OR REPLACE FUNCTION insert_lines(
+    p_ids uuid[], p_actors text[], p_ends timestamptz[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_token bigint
+) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
     INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, expires_at)
     SELECT unnest(p_ids), unnest(p_buckets), unnest(p_quantities), unnest(p_seats), unnest(p_ends);
     INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, fence, actor)
     SELECT unnest(p_buckets), unnest(p_ids), 1, 'hold', unnest(p_quantities), coalesce(p_token, 0), unnest(p_actors);
+END
+$$;
+
+-- Raises the held units of each bucket by its sum from `sum_by_bucket`. The caller has locked the buckets.
+CREATE OR REPLACE FUNCTION add_held(p_buckets bigint[], p_sums bigint[], p_token bigint) RETURNS void LANGUAGE plpgsql
+    SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
     -- Without a token, leave `fence` out of the UPDATE. Its trigger would run, which costs 5 % of a single claim.
     IF p_token IS NULL THEN
-        UPDATE bucket b SET held = b.held + taken.sums[width_bucket(b.id, taken.ids)], version = b.version + 1
-        WHERE b.id = ANY (taken.ids);
+        UPDATE bucket b SET held = b.held + p_sums[width_bucket(b.id, p_buckets)], version = b.version + 1
+        WHERE b.id = ANY (p_buckets);
     ELSE
-        UPDATE bucket b SET held = b.held + taken.sums[width_bucket(b.id, taken.ids)], version = b.version + 1, fence = p_token
-        WHERE b.id = ANY (taken.ids);
+        UPDATE bucket b SET held = b.held + p_sums[width_bucket(b.id, p_buckets)], version = b.version + 1, fence = p_token
+        WHERE b.id = ANY (p_buckets);
     END IF;
 END
 $$;

@@ -1,9 +1,8 @@
 -- Ends and extends reservations, and changes the capacity of buckets.
 -- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Locks the buckets of these reservations in id order, as all functions do. The caller has locked the reservations.
--- Returns the buckets and, for each, the number of units in lines that have not ended.
-CREATE OR REPLACE FUNCTION lock_buckets(p_reservations uuid[], OUT buckets bigint[], OUT quantities bigint[]) LANGUAGE plpgsql AS $$
+-- Returns the buckets of these reservations in id order and, for each, the number of units in lines that have not ended.
+CREATE OR REPLACE FUNCTION units_of(p_reservations uuid[], OUT buckets bigint[], OUT quantities bigint[]) LANGUAGE plpgsql AS $$
 BEGIN
     SELECT array_agg(s.bucket_id ORDER BY s.bucket_id), array_agg(s.quantity ORDER BY s.bucket_id)
     INTO buckets, quantities
@@ -11,6 +10,17 @@ BEGIN
         SELECT l.bucket_id, coalesce(sum(l.quantity) FILTER (WHERE l.state <> 'ended'), 0)::bigint AS quantity
         FROM reservation_line l WHERE l.reservation_id = ANY (p_reservations) GROUP BY l.bucket_id
     ) s;
+END
+$$;
+
+-- Locks the buckets of these reservations in id order, as all functions do. The caller has locked the reservations.
+-- Returns the results of `units_of`.
+CREATE OR REPLACE FUNCTION lock_buckets(p_reservations uuid[], OUT buckets bigint[], OUT quantities bigint[]) LANGUAGE plpgsql AS $$
+DECLARE
+    units CONSTANT record := units_of(p_reservations);
+BEGIN
+    buckets := units.buckets;
+    quantities := units.quantities;
     IF cardinality(buckets) > 1 AND NOT skips_locked_rows() THEN
         PERFORM await_buckets(buckets);
     END IF;
@@ -22,10 +32,18 @@ $$;
 -- locked them and their buckets. p_actors has one actor for each reservation.
 CREATE OR REPLACE FUNCTION settle(
     p_reservations uuid[], p_buckets bigint[], p_quantities bigint[], p_kind text, p_actors text[]
-) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     units CONSTANT record := sum_by_bucket(p_buckets, p_quantities);
-    moved bigint;
+BEGIN
+    PERFORM settle_lines(p_reservations, p_kind, p_actors);
+    PERFORM settle_counters(units.ids, units.sums, p_kind);
+END
+$$;
+
+-- The part of `settle` that needs no bucket's lock.
+CREATE OR REPLACE FUNCTION settle_lines(p_reservations uuid[], p_kind text, p_actors text[]) RETURNS void LANGUAGE plpgsql
+    SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
     INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, sold_delta, actor)
     SELECT l.bucket_id, l.reservation_id, CASE p_kind WHEN 'return' THEN 3 ELSE 2 END, p_kind,
@@ -37,11 +55,20 @@ BEGIN
     WHERE l.state <> 'ended';
     UPDATE reservation_line SET state = CASE p_kind WHEN 'confirm' THEN 'sold' ELSE 'ended' END
     WHERE reservation_id = ANY (p_reservations) AND state <> 'ended';
+END
+$$;
+
+-- The rest of `settle`. The buckets are distinct and in ascending order.
+CREATE OR REPLACE FUNCTION settle_counters(p_buckets bigint[], p_sums bigint[], p_kind text) RETURNS void LANGUAGE plpgsql
+    SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    moved bigint;
+BEGIN
     UPDATE bucket b
-    SET held = b.held - CASE p_kind WHEN 'return' THEN 0 ELSE units.sums[width_bucket(b.id, units.ids)] END,
-        sold = b.sold + CASE p_kind WHEN 'confirm' THEN 1 WHEN 'return' THEN -1 ELSE 0 END * units.sums[width_bucket(b.id, units.ids)],
+    SET held = b.held - CASE p_kind WHEN 'return' THEN 0 ELSE p_sums[width_bucket(b.id, p_buckets)] END,
+        sold = b.sold + CASE p_kind WHEN 'confirm' THEN 1 WHEN 'return' THEN -1 ELSE 0 END * p_sums[width_bucket(b.id, p_buckets)],
         version = b.version + 1
-    WHERE b.id = ANY (units.ids);
+    WHERE b.id = ANY (p_buckets);
     GET DIAGNOSTICS moved = ROW_COUNT;
     -- A bucket was deleted, although triggers forbid that. Its units may still be given back, but not sold.
     IF p_kind = 'confirm' AND moved IS DISTINCT FROM cardinality(p_buckets) THEN

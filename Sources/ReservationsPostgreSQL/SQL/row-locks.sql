@@ -37,9 +37,10 @@ CREATE OR REPLACE FUNCTION turn_holder() RETURNS text LANGUAGE sql AS $$
         AND l.database = (SELECT d.oid FROM pg_database d WHERE d.datname = current_database())
 $$;
 
--- Takes the turn, an advisory lock that lets one batch run at a time. Call this before taking any other lock. The turn
+-- Takes the turn, an advisory lock that lets one batch at a time lock buckets. Call this before locking any. The turn
 -- is only an optimization, so after a timeout the batch continues without it. The client passes the transaction that
 -- blocked it to its next `request_turn`, so that it waits only once for a transaction whose connection has gone silent.
+-- A deadlock needs a batch of 1.0.0, which has the turn while it waits briefly for a key of this one.
 -- The SET clause restores the lock timeout at the end.
 CREATE OR REPLACE FUNCTION take_turn() RETURNS void LANGUAGE plpgsql SET lock_timeout = '20ms' AS $$
 DECLARE
@@ -51,7 +52,7 @@ BEGIN
     PERFORM set_config('lock_timeout', current_setting('reservations.turn_wait'), true),
         set_config('reservations.slow_transaction', '', true);
     PERFORM pg_advisory_xact_lock(turn_lock());
-EXCEPTION WHEN lock_not_available THEN
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
     PERFORM set_config('reservations.slow_transaction', turn_holder(), true);
 END
 $$;

@@ -63,15 +63,22 @@ struct BatchSchedulerTests {
             "After many skips, a lone call still starts at once, and later calls form one batch behind it", turns,
             "?8 >", "+ann:a > ann/400", "+bob:b > @500", "+cid:c >", "-ann > bob,cid/400"),
         Case(
-            "Batches stop taking turns after a while, and resume when calls are skipped again", turns,
-            "?8 >", "@3000 >", "+ann:a > ann", "+bob:b > bob", "?8 >", "+cid:c > cid/400"),
+            "Batches stop taking turns after a while, and resume at the next skip", turns,
+            "?8 >", "@3000 >", "+ann:a > ann", "+bob:b > bob", "?1 >", "+cid:c > cid/400"),
         Case(
             "A batch that may be waiting for a row does not block a batch that takes turns", turns,
             "+ann:a > ann", "?8 >", "+bob:b > bob/400"),
         Case(
             "In a long queue, a batch waits longer for its turn, and stalls later", turns,
-            "?8 >", "+ann:a > ann/400", "@400 >", "-ann >", "+bob:b > bob/800", "+cid:c > @1400", "@1400 > cid/800",
-            "-cid >", "+dan:d > dan/400"),
+            "?8 >", "+ann:a > ann/400", "@400 >", "-ann >", "+bob:b > @420", "@420 > bob/800", "+cid:c > @1420",
+            "@1420 > cid/800", "-cid >", "+dan:d > dan/400"),
+        Case(
+            "If turns take a while, a lone call waits a tenth of that time for others", turns,
+            "?8 >", "+ann:a > ann/400", "@50 >", "-ann >", "+bob:b > @55", "+cid:c >", "@55 > bob,cid/400"),
+        Case(
+            "A call that waits for others may be removed, and a quick batch ends such waits", turns,
+            "?8 >", "+ann:a > ann/400", "@50 >", "-ann >", "+bob:b > @55", "!bob >", "@55 >", "+cid:c > @60",
+            "@60 > cid/400", "-cid >", "+dan:d > dan/400"),
         Case(
             "After a slow batch, a single skip makes batches take turns, and for a longer period", turns,
             "+ann:a > ann", "@700 >", "-ann >", "?1 >", "@9000 >", "+bob:b > bob/400"),
@@ -132,6 +139,20 @@ struct BatchSchedulerTests {
         var policy = TurnPolicy()
         for _ in 0..<50 { policy.record(members: 100, skipped: skipped, at: start) }
         #expect(policy.takesTurns(at: start) == takesTurns)
+    }
+
+    @Test(
+        "The period of turns grows up to a limit while conflicts return soon after it, and else starts anew",
+        arguments: [([0, 0, 0, 0], [3, 12, 48, 48]), ([0, 2, 3, 0], [3, 12, 3, 12])])
+    func period(calm: [Int], periods: [Int]) {
+        var policy = TurnPolicy()
+        var now = start
+        for (calm, period) in zip(calm, periods) {
+            now += .seconds(calm)
+            policy.record(members: 8, skipped: 8, at: now)
+            now += .seconds(period)
+            #expect(policy.takesTurns(at: now - .milliseconds(1)) && !policy.takesTurns(at: now))
+        }
     }
 
     @Test("The scheduler's queues are independent, and a queue ends with its last batch")

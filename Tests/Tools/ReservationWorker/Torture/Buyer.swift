@@ -36,6 +36,7 @@ struct Buyer {
     private let payer: LatePayer
     private let racer: CartRacer
     private let line: LineProcess?
+    private var sellOut: SellOut?
 
     init(_ arguments: ArraySlice<String>) async throws {
         let options = try Options(arguments)
@@ -63,6 +64,7 @@ struct Buyer {
         desk = try LibraryDesk(store: inner, strategy: configuration.strategy)
         payer = try LatePayer(store: inner)
         racer = try CartRacer(store: inner)
+        sellOut = (inner as? PostgreSQLReservationStore).map(SellOut.init)
     }
 
     private static func store(at place: String) async throws -> any BatchingStore {
@@ -100,6 +102,7 @@ struct Buyer {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await order() }
             group.addTask { await racer.run() }
+            group.addTask { await sellOut?.run(as: name) }
             for lane in 0..<4 { group.addTask { await payer.run(lane: lane) } }
             if line == nil { group.addTask { await seatParties() } }
             for lane in 0..<lanes {

@@ -10,7 +10,8 @@ import TestSupport
 /// the rows must have refused stale holders.
 ///
 /// Meanwhile parties take the best seats, and regulars change, exchange and return under a limit, with changing stock
-/// and windows of sale. Edits of carts race with their payments. The feed must report all of it.
+/// and windows of sale. Edits of carts race with their payments. The feed must report all of it. On PostgreSQL,
+/// an item must sell out under a batch that locks its buckets last.
 struct Torture {
     enum StoreKind: String, CaseIterable {
         case postgresql, sqlite
@@ -112,6 +113,7 @@ struct Torture {
         let service = try LibraryDesk(store: store, strategy: .atomic).service
         let (keeper, follower) = (StockKeeper(service: service), FeedFollower())
         try await keeper.open()
+        try await sellOut(in: store)?.open()
         try await service.inventory.set(TortureHall.levels, actor: "stock")
         async let _ = follower.follow { cursor in
             try await patiently { try await service.feed.page(after: "\(cursor)", limit: 1_000, wait: .seconds(1)) }
@@ -129,9 +131,10 @@ struct Torture {
         if isLine { try await drain(store, at: place, redis) }
         let verdict = try await TortureVerdict.of(store, book.all, items: Self.capacities.count)
         let orders = try await follower.verdict(on: service, book.all.receipts)
+        let missing = await lacksSellOut(in: store) && mutant == nil ? ["no batch found its stock gone"] : []
         await store.close()
         say(orders.summary)
-        return report(verdict, orderFlaws: stockFlaws + orders.flaws)
+        return report(verdict, orderFlaws: stockFlaws + orders.flaws + missing)
     }
 
     /// Runs one more owner, to decide the requests that killed processes have left waiting.
@@ -196,6 +199,7 @@ struct Torture {
         guard elapsed < .seconds(seconds + (mutant == nil ? 60 : 180)) else { return false }
         switch mutant {
         case nil:
+            if await lacksSellOut(in: store) { return true }
             return book.all.stale == 0 || lacksBatches || lacksParties || book.all.refunded.isEmpty
                 || !book.all.receipts.missing.isEmpty || book.all.races == 0
         // A single finding may be due to a report of a rewind that has not arrived yet.
@@ -204,6 +208,14 @@ struct Torture {
         case .twice: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).duplicates.isEmpty
         case .failing, .forgetful: return book.all.broken.isEmpty
         }
+    }
+
+    private func sellOut(in store: any ReservationStore) -> SellOut? {
+        isLine ? nil : (store as? PostgreSQLReservationStore).map(SellOut.init)
+    }
+
+    private func lacksSellOut(in store: any ReservationStore) async -> Bool {
+        await sellOut(in: store)?.hasHappened() == false
     }
 
     private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 4 }

@@ -80,14 +80,17 @@ struct FeedReader {
     {
         let rows = try await store.readInIndexOrder(
             """
-            SELECT e.sequence, e.kind, reservation_json(e.reservation_id), e.actor, micros(e.at) FROM ledger e
-            WHERE e.sequence > $1 AND e.sequence <= $2
-                AND e.bucket_id = (SELECT min(l.bucket_id) FROM reservation_line l WHERE l.reservation_id = e.reservation_id)
-            ORDER BY e.sequence LIMIT $3
+            SELECT s.sequence, s.kind, s.actor, s.at, \(ReservationRows.columns) FROM (
+                SELECT e.sequence, e.kind, e.actor, micros(e.at) AS at, e.reservation_id FROM ledger e
+                WHERE e.sequence > $1 AND e.sequence <= $2
+                    AND e.bucket_id = (SELECT min(l.bucket_id) FROM reservation_line l WHERE l.reservation_id = e.reservation_id)
+                ORDER BY e.sequence LIMIT $3
+            ) s, \(ReservationRows.lookUp("s.reservation_id")) ORDER BY s.sequence
             """, ["\(cursor)", "\(end)", Answers.limit(limit)])
-        return try rows.map { (row) throws(StoreError) -> EventPage.Step in
-            guard let kind = row[1].flatMap(LedgerEntry.Kind.init), let actor = row[3] else { throw .unexpectedResult }
-            return try (Answers.number(row[0]), kind, Answers.reservation(row[2]), actor, Answers.date(row[4]))
+        return try ReservationRows.entries(in: rows).map { (entry) throws(StoreError) -> EventPage.Step in
+            let row: [String?] = entry.values
+            guard let kind = row[1].flatMap(LedgerEntry.Kind.init), let actor = row[2] else { throw .unexpectedResult }
+            return try (Answers.number(row[0]), kind, entry.reservation, actor, Answers.date(row[3]))
         }
     }
 

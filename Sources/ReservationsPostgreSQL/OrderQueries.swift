@@ -25,16 +25,24 @@ struct OrderQueries {
 
     func orders(of ids: [ReservationID]) async throws(StoreError) -> [ReservationID: Order] {
         let rows: Rows = try await store.read(
-            "SELECT asked, order_id, placed_at, paid_at, current_json, purchase_json FROM read_orders($1)",
-            [Statement.array(ids.map(\.description))])
+            """
+            SELECT o.order_id, o.asked, o.placed_at, o.paid_at, p.id = o.current_id, \(ReservationRows.columns)
+            FROM trace_orders($1) WITH ORDINALITY o, LATERAL (VALUES (nullif(o.purchase_id, o.current_id)), (o.current_id)) p(id),
+                \(ReservationRows.lookUp("p.id")) ORDER BY o.ordinality
+            """, [Statement.array(ids.map(\.description))])
+        let entries: [ReservationRows.Entry] = try ReservationRows.entries(in: rows)
+        let earlierPurchases: [String?: Reservation] = Dictionary(
+            entries.filter { $0.values[4] == "f" }.map { ($0.values[0], $0.reservation) },
+            uniquingKeysWith: { first, _ in first })
         var orders: [ReservationID: Order] = [:]
-        for row in rows.map({ $0 }) {
-            guard let id = row[1].flatMap(ReservationID.init) else { throw .unexpectedResult }
+        for (row, current) in entries where row[4] == "t" {
+            guard let id = row[0].flatMap(ReservationID.init) else { throw .unexpectedResult }
+            let isSale: Bool = current.state == .confirmed || current.state == .returned
             let order = try Order(
-                id: id, placedAt: Answers.date(row[2]), paidAt: row[3].map(Answers.date),
-                current: Answers.reservation(row[4]), purchase: row[5].map(Answers.reservation))
-            for asked in (row[0] ?? "").split(separator: " ").compactMap({ ReservationID(String($0)) }) {
-                orders[asked] = order
+                id: id, placedAt: Answers.date(row[2]), paidAt: row[3].map(Answers.date), current: current,
+                purchase: earlierPurchases[row[0]] ?? (isSale ? current : nil))
+            for asked in (row[1] ?? "").utf8.split(separator: UInt8(ascii: " ")) {
+                if let asked = ReservationID(String(Substring(asked))) { orders[asked] = order }
             }
         }
         return orders

@@ -40,15 +40,15 @@ struct ReservationSearch {
         let rows = try await store.readInIndexOrder(
             """
             WITH typed AS (SELECT $1::text, $2::text, $3::text, $4::uuid, $5::bigint)
-            SELECT reservation_json(s.id) FROM (
+            SELECT \(ReservationRows.columns) FROM (
                 SELECT DISTINCT u.id FROM (\(branches.map { "(\($0))" }.joined(separator: " UNION ALL "))) u ORDER BY 1 DESC LIMIT $5
-            ) s ORDER BY s.id DESC
+            ) s, \(ReservationRows.lookUp("s.id")) ORDER BY s.id DESC
             """,
             [
                 query.holder, query.reference, query.item, last?.description ?? "ffffffff-ffff-ffff-ffff-ffffffffffff",
                 Answers.limit(min(limit, .max / 16)),
             ], isPrepared: false)
-        return try rows.map { (row) throws(StoreError) in try Answers.reservation(row[0]) }
+        return try ReservationRows.entries(in: rows).map(\.reservation)
     }
 
     private func newest(of source: String) -> String {

@@ -11,8 +11,11 @@ extension PostgreSQLReservationStore {
 
     package func reservations(_ ids: [ReservationID]) async throws(StoreError) -> [Reservation] {
         let rows: Rows = try await read(
-            "SELECT reservation_json(id) FROM unnest($1::uuid[]) id", [Statement.array(ids.map(\.description))])
-        return try rows.values.filter { $0 != nil }.map(Answers.reservation)
+            """
+            SELECT t.place, \(ReservationRows.columns)
+            FROM unnest($1::uuid[]) WITH ORDINALITY AS t(id, place), \(ReservationRows.lookUp("t.id")) ORDER BY t.place
+            """, [Statement.array(ids.map(\.description))])
+        return try ReservationRows.entries(in: rows).map(\.reservation)
     }
 
     private static let columns = "b.kind, b.item, b.label, b.night, b.capacity, b.held, b.sold, b.version, b.fence"
@@ -51,19 +54,25 @@ extension PostgreSQLReservationStore {
         -> [BucketState]
     {
         // With `item >= $2`, the index scan skips the items of earlier pages.
-        let rows: Rows = try await readInIndexOrder(
+        try await states(
             """
             SELECT \(Self.columns) FROM bucket b
             WHERE b.item = ANY ($1) AND b.item >= $2 AND (b.item, b.label, b.night) > ($2, $3, $4)
             ORDER BY b.item, b.label, b.night LIMIT $5
             """, [Statement.array(items), last?.item ?? "", last?.label ?? "", last?.night ?? "", Answers.limit(limit)])
-        return try rows.map { (row) throws(StoreError) in try Answers.state(row[...]) }
     }
 
     /// Reads a page of the names of the items that have buckets. See `ReservationStore.items(after:limit:)`.
     public func items(after last: String?, limit: Int) async throws(StoreError) -> [String] {
-        try await read(
-            "SELECT DISTINCT item FROM bucket WHERE item > $1 ORDER BY item LIMIT $2",
+        // Each step jumps to the next item in the index, past all seats of a hall.
+        try await readInIndexOrder(
+            """
+            WITH RECURSIVE name AS (
+                SELECT (SELECT b.item FROM bucket b WHERE b.item > $1 ORDER BY b.item LIMIT 1)
+                UNION ALL
+                SELECT (SELECT b.item FROM bucket b WHERE b.item > n.item ORDER BY b.item LIMIT 1) FROM name n WHERE n.item IS NOT NULL)
+            SELECT item FROM name LIMIT $2
+            """,
             [last ?? "", Answers.limit(limit)]
         ).values.compactMap(\.self)
     }
@@ -87,8 +96,9 @@ extension PostgreSQLReservationStore {
             """, [bucket.item, bucket.kind.rawValue, bucket.label, bucket.night, Answers.limit(limit)])
     }
 
+    /// Without statistics, the planner takes a hall for a few rows, and would rather sort them all than use the index.
     private func states(_ sql: String, _ parameters: [String?]) async throws(StoreError) -> [BucketState] {
-        let rows = try await read(sql, parameters)
+        let rows = try await readInIndexOrder(sql, parameters)
         var states: [BucketState] = []
         for row in 0..<rows.count { states.append(try Answers.state(rows[row])) }
         return states

@@ -142,8 +142,8 @@ $$;
 -- Returns a row for each order that has one of these ids, with the ids that it has in `asked`. It walks each chain only
 -- once, unlike the view `reservation_order`, because a page of the feed may name the same long chain many times.
 -- `ReservationLink` explains the lookups of `late_id`.
-CREATE OR REPLACE FUNCTION read_orders(p_ids uuid[])
-    RETURNS TABLE (asked text, order_id uuid, placed_at bigint, paid_at bigint, current_json text, purchase_json text)
+CREATE OR REPLACE FUNCTION trace_orders(p_ids uuid[])
+    RETURNS TABLE (asked text, order_id uuid, placed_at bigint, paid_at bigint, current_id uuid, purchase_id uuid)
     LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
     RETURN QUERY
@@ -165,8 +165,7 @@ BEGIN
         FROM chain c GROUP BY c.first
     )
     SELECT n.ids, n.first, (SELECT micros(r.created_at) FROM reservation r WHERE r.id = n.first),
-        (SELECT micros(min(l.at)) FROM ledger l WHERE l.reservation_id = n.purchase AND l.kind = 'confirm'),
-        snapshot_json(n.last), CASE WHEN n.purchase IS NOT NULL THEN snapshot_json(n.purchase) END
+        (SELECT micros(min(l.at)) FROM ledger l WHERE l.reservation_id = n.purchase AND l.kind = 'confirm'), n.last, n.purchase
     FROM ends n;
 END
 $$;

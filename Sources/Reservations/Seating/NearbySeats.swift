@@ -4,10 +4,34 @@ import Reactor
 final class NearbySeats: Sendable {
     private struct Entry {
         /// `nil` for a hall without stored locations.
-        var plan: SeatingPlan?
-        var layoutVersion: Int64?
-        /// A hall without stored locations is not read again before this time.
-        var nextRead: ContinuousClock.Instant = .now
+        let plan: SeatingPlan?
+        let layoutVersion: Int64
+        private(set) var free: Set<String> = []
+        private(set) var cursor: Int64 = 0
+        /// Until this time, only the changes are read, and nothing for a hall without stored locations.
+        var nextCompleteRead: ContinuousClock.Instant?
+
+        init(_ seats: [Seat], layoutVersion: Int64) {
+            plan = seats.contains { $0.location != nil } ? SeatingPlan(SeatLayout(seats)) : nil
+            self.layoutVersion = layoutVersion
+        }
+
+        mutating func apply(_ availability: SeatAvailability, at now: ContinuousClock.Instant) {
+            cursor = availability.cursor
+            guard let taken = availability.taken else {
+                if plan != nil { free = Set(availability.free) }
+                // At this interval, the reads take about one percent of the time.
+                nextCompleteRead = now + max(.seconds(1), .microseconds(500) * availability.free.count)
+                return
+            }
+            free.subtract(taken)
+            free.formUnion(availability.free)
+        }
+    }
+
+    private enum Read {
+        case nothing, all
+        case changes(since: Int64)
     }
 
     private static let maximumHalls: Int = 256
@@ -20,39 +44,49 @@ final class NearbySeats: Sendable {
     }
 
     /// Returns free seats for each of these seats of one item, the nearest first. It omits seats that have no location.
-    func free(near seats: Set<Bucket>, of item: String) async throws(StoreError) -> [Bucket: [Bucket]] {
-        guard var entry = beginRead(of: item) else { return [:] }
-        let availability = try await store.availability(ofSeats: item, since: nil)
-        if entry.layoutVersion != availability.layoutVersion {
-            let all = try await store.seats(ofItem: item)
-            entry.plan = all.contains { $0.location != nil } ? SeatingPlan(SeatLayout(all)) : nil
-            entry.layoutVersion = availability.layoutVersion
+    func free(near seats: Set<Bucket>, of item: String, at now: ContinuousClock.Instant = .now) async throws(StoreError)
+        -> [Bucket: [Bucket]]
+    {
+        let entry: Entry
+        switch beginRead(of: item, at: now) {
+        case .nothing: return [:]
+        case .all: entry = try await read(item, since: nil, at: now)
+        case .changes(let cursor): entry = try await read(item, since: cursor, at: now)
         }
-        // At this interval, the reads take about one percent of the time.
-        entry.nextRead = .now + max(.seconds(1), .microseconds(500) * availability.free.count)
-        save(entry, of: item)
-        guard let plan = entry.plan else { return [:] }
-        let free = Set(availability.free)
         return seats.reduce(into: [:]) { result, seat in
-            result[seat] = plan.seats(near: seat.label, among: free)?.map { .seat(item, $0) }
+            result[seat] = entry.plan?.seats(near: seat.label, among: entry.free)?.map { .seat(item, $0) }
         }
     }
 
-    /// Returns the hall's cache entry, or `nil` if a recent read found no stored locations.
-    private func beginRead(of item: String) -> Entry? {
+    private func beginRead(of item: String, at now: ContinuousClock.Instant) -> Read {
         halls.withLock { halls in
-            guard let entry = halls[.counted(item)] else { return Entry() }
-            guard entry.plan != nil || entry.nextRead <= .now else { return nil }
-            halls[.counted(item)]?.nextRead = .now + .seconds(1)
-            return entry
+            guard let entry = halls[.counted(item)] else { return .all }
+            if let due = entry.nextCompleteRead, now < due {
+                return entry.plan == nil ? .nothing : .changes(since: entry.cursor)
+            }
+            halls[.counted(item)]?.nextCompleteRead = now + .seconds(1)
+            return .all
         }
     }
 
-    private func save(_ entry: Entry, of item: String) {
+    private func read(_ item: String, since cursor: Int64?, at now: ContinuousClock.Instant) async throws(StoreError)
+        -> Entry
+    {
+        let availability: SeatAvailability = try await store.availability(ofSeats: item, since: cursor)
+        let updated: Entry? = halls.withLock { halls in
+            guard halls[.counted(item)]?.layoutVersion == availability.layoutVersion else { return nil }
+            halls[.counted(item)]?.apply(availability, at: now)
+            return halls[.counted(item)]
+        }
+        if let updated { return updated }
+        guard cursor == nil else { return try await read(item, since: nil, at: now) }
+        var entry = Entry(try await store.seats(ofItem: item), layoutVersion: availability.layoutVersion)
+        entry.apply(availability, at: now)
         halls.withLock { halls in
             if halls.count >= Self.maximumHalls, let other = halls.keys.randomElement() { halls[other] = nil }
             halls[.counted(item)] = entry
         }
+        return entry
     }
 }
 

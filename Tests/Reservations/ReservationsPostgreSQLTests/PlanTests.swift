@@ -1,10 +1,11 @@
 import Foundation
 import PostgreSQLSupport
 import ReservationStoreConformance
-import Reservations
 import ReservationsPostgreSQL
 import TestSupport
 import Testing
+
+@testable import Reservations
 
 @Suite("PostgreSQL query plans", .serialized, .timeLimit(.minutes(5)))
 struct PlanTests {
@@ -58,6 +59,37 @@ struct PlanTests {
                 #expect(try notebook.take().flatMap(Self.wholeReads) == ["Seq Scan"])
                 _ = try await store.client.query("SELECT id FROM reservation ORDER BY id")
                 #expect(try notebook.take().flatMap(Self.wholeReads) == ["Index Only Scan"])
+            }
+        }
+    }
+
+    @Test("Before a new hall is analyzed, no call for a few of its seats reads them all", arguments: [false, true])
+    func newHall(hasLocations: Bool) async throws {
+        try await PostgreSQLTestCluster.with(Self.options) { cluster in
+            let notebook = Notebook()
+            try await withStore(url: cluster.url, onNotice: { notebook.write($0) }, { $0.maximumConnections = 1 }) {
+                store in
+                let service = try ReservationService(store: store)
+                let seats = (0..<5_000).map { Bucket.seat("hall", "R\($0 / 100)-\($0 % 100)") }
+                let levels = seats.enumerated().map { index, seat in
+                    let location = SeatLocation(row: "R\(index / 100)", position: index % 100, rowOrder: index / 100)
+                    return StockLevel(seat, capacity: 1, at: hasLocations ? location : nil)
+                }
+                try await service.inventory.set(levels, actor: "x")
+                let (nearby, now) = (NearbySeats(store: store), ContinuousClock.now)
+                _ = try await nearby.free(near: [seats[0]], of: "hall", at: now)
+                _ = notebook.take()
+                let hold = try await service.reserve([Line(seats[2_500])], for: "ann")
+                _ = try await service.confirm(hold.id, for: "ann", key: "payment")
+                _ = try await store.claim(Self.claim([Line(seats[2_500])]), by: .atomic)
+                let free = try await nearby.free(near: [seats[2_500]], of: "hall", at: now)
+                #expect(free[seats[2_500]]?.first == (hasLocations ? seats[2_501] : nil))
+                #expect(try await store.neighbours(of: seats[2_500], limit: 100).count == 200)
+                #expect(try await store.states(ofItem: "hall", after: nil, limit: 100).count == 100)
+                #expect(try await store.states(ofItem: "hall", after: seats[9], limit: 100).count == 100)
+                #expect(try await store.items(after: nil, limit: 100) == ["hall"])
+                try await service.inventory.close("hall", actor: "x")
+                for plan in notebook.take() { #expect(try Self.mostRows(in: plan) < 1_000, "\(plan)") }
             }
         }
     }

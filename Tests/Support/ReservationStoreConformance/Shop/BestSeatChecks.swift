@@ -99,6 +99,10 @@ enum BestSeatChecks {
         try await place([front, ["Z7", "Z5"], ["B1"], ["B2"], ["B3"]])
         _ = try await shop.hold(seat("A7"), by: "bob")
         try same(await alternatives(in: shop), ["A5", "A3", "Z7", "Z5", "A1"], "Alternatives")
+        let other = try await shop.hold(seat("A5"), by: "bob")
+        try same(await alternatives(in: shop).first, "A3", "After the neighbour is taken")
+        _ = try await shop.service.cancel(other.id, for: "bob")
+        try same(await alternatives(in: shop).first, "A5", "After the neighbour is free again")
         try await place([front.dropFirst() + ["A7"]])
         try same(Array(await alternatives(in: shop).prefix(2)), ["A8", "A6"], "After the seat has moved")
     }

@@ -5,11 +5,22 @@ struct PlannerStatistics {
     let store: PostgreSQLReservationStore
     let timeout: Duration
 
+    /// An application may also build its keys from the id. A short id counts there only as a whole word, because nearly
+    /// every random key contains it by chance.
     private static let tablesWithSample: String = """
-        SELECT DISTINCT s.tablename FROM pg_stats s
-        WHERE s.schemaname = current_schema() AND s.tablename IN ('reservation', 'ledger', 'request')
-            AND strpos(array_to_string(s.most_common_vals::text::text[] || s.histogram_bounds::text::text[], ' '), $1) > 0
+        SELECT DISTINCT s.tablename
+        FROM (VALUES ('reservation', 'holder'), ('ledger', 'actor'), ('request', 'caller'), ('request', 'key')) c(name, attribute),
+            LATERAL (
+                SELECT * FROM pg_stats x
+                WHERE x.schemaname = current_schema() AND x.tablename = c.name::name AND x.attname = c.attribute::name OFFSET 0
+            ) s, unnest(s.most_common_vals::text::text[] || s.histogram_bounds::text::text[]) v
+        WHERE v = $1 OR c.attribute = 'key' AND strpos(v, $1) > 0 AND (
+            length($1) >= 8 OR strpos(\(words(of: "v")), \(words(of: "$1"))) > 0)
         """
+
+    private static func words(of text: String) -> String {
+        "' ' || regexp_replace(\(text), '[^0-9A-Za-z]', ' ', 'g') || ' '"
+    }
 
     /// Samples each table again whose statistics have the id of an erased holder.
     func remove(_ holder: String, replacedBy pseudonym: String) async throws(StoreError) {

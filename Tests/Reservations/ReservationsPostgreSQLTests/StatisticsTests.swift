@@ -27,4 +27,29 @@ struct StatisticsTests {
             #expect(try await samples() == 0)
         }
     }
+
+    @Test(
+        "An erasure samples a table again only if the id is really in its statistics",
+        arguments: [
+            ("7", "a77f", []), ("7", "cart-7", ["request"]), ("b-7", "b-7/2", ["request"]),
+            ("ann@example.com", "cartann@example.com", ["request"]), ("77", "a", ["ledger", "request", "reservation"]),
+        ])
+    func chance(holder: String, key: String, expected: [String]) async throws {
+        try await withPatientShop { shop, store, _ in
+            func samples() async throws -> [[String?]] {
+                let sql = """
+                    SELECT c.relname, string_agg(s.xmin::text, ' ' ORDER BY s.staattnum) FROM pg_class c JOIN pg_statistic s ON s.starelid = c.oid
+                    WHERE c.relnamespace = current_schema()::regnamespace AND c.relname IN ('reservation', 'ledger', 'request')
+                    GROUP BY 1 ORDER BY 1
+                    """
+                return try await store.read(sql, []).map { $0 }
+            }
+            let shirt = try await shop.stock("shirt", 9)
+            for buyer in ["77", "177"] { try await shop.buy(Line(shirt), by: buyer, key: key) }
+            _ = try await store.write("ANALYZE reservation, ledger, request", [])
+            let before = try await samples()
+            try await shop.service.eraseHolder(holder)
+            #expect(try await samples().filter { !before.contains($0) }.map { $0[0] } == expected)
+        }
+    }
 }

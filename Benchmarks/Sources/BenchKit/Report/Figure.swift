@@ -20,6 +20,7 @@ enum Figure {
         "share_of_ideal": "changes of owner to ideal", "holds_to_ideal": "holds to ideal",
         "ratio_to_best_peer": "to the fastest other library", "bystander_p50_ms": "unrelated buyer, median ms",
         "bystander_max_ms": "unrelated buyer, longest ms", "greatest_lag_ms": "greatest lag, ms",
+        "turn_percent": "time with the turn, %",
         "failed_percent": "failed %", "peak_mib": "peak MiB",
     ]
 

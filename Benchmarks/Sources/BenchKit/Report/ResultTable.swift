@@ -26,7 +26,7 @@ struct ResultTable {
         guard isSale else {
             return [
                 "least_share", "longest_wait_ms", "near_holds_per_s", "far_holds_per_s", "scripts_per_hold",
-                "failed_percent", "peak_mib", "greatest_lag_ms", "bystander_p50_ms", "bystander_max_ms",
+                "failed_percent", "peak_mib", "greatest_lag_ms", "bystander_p50_ms", "bystander_max_ms", "turn_percent",
             ]
         }
         return ["buyers"] + FlashSale.outcomes + [

@@ -26,6 +26,8 @@ struct ShopWorkload {
         case blocked
         /// PostgreSQL behind PgBouncer, with four connections for all processes.
         case pooled
+        /// PostgreSQL, where another session samples which batch has the turn.
+        case sampled
     }
 
     /// The rate is the sum over all processes, the failures are their mean, and the rest is from the worst process.
@@ -65,6 +67,8 @@ struct ShopWorkload {
             Situation(
                 title: "only for the one item, pooler, 16 processes", buyers: 512, items: 1, processes: 16,
                 options: ["bystander", "by-item"], strategies: ["locked"], store: .pooled),
+            carts("sampled, 1 process", processes: 1, options: ["confirm"], strategies: ["atomic"], store: .sampled),
+            carts("sampled, 4 processes", processes: 4, options: ["confirm"], strategies: ["atomic"], store: .sampled),
             carts("applyPayment, 4 processes", processes: 4, options: ["pay"], strategies: ["atomic"]),
             carts(
                 "with a consumer, 4 processes", processes: 4, options: ["confirm", "consume"], strategies: ["atomic"]),
@@ -85,6 +89,7 @@ struct ShopWorkload {
         carts("16 processes", processes: 16),
         carts("confirmed, 1 process", processes: 1, options: ["confirm"]),
         carts("confirmed, 4 processes", processes: 4, options: ["confirm"]),
+        carts("confirmed, 16 processes", processes: 16, options: ["confirm"], strategies: ["atomic"]),
         carts("five items blocked, 4 processes", processes: 4, store: .blocked),
         carts("SQLite, 1 process", processes: 1, store: .sqlite),
         Situation(title: "stays, 1 process", buyers: 512, items: 10, options: ["stays"]),
@@ -153,26 +158,6 @@ struct ShopWorkload {
         }
     }
 
-    /// Waits until all processes have started, and then keeps five items locked for the length of the round.
-    private static func block(_ situation: Situation, for seconds: Double, in cluster: PostgreSQLTestCluster)
-        async throws
-    {
-        guard situation.store == .blocked else { return }
-        let script: String = """
-            DO $$ BEGIN
-                FOR look IN 1..12000 LOOP
-                    PERFORM pg_sleep(0.01);
-                    COMMIT;
-                    CONTINUE WHEN to_regclass('reservations.bucket') IS NULL;
-                    EXIT WHEN (SELECT capacity FROM reservations.bucket WHERE item = 'start') = \(situation.processes);
-                END LOOP;
-                PERFORM FROM reservations.bucket WHERE item ~ '^item 99[5-9]' FOR UPDATE;
-                PERFORM pg_sleep(\(seconds));
-            END $$
-            """
-        _ = try await Program.run("\(cluster.programs)/psql", [cluster.url, "-qc", script])
-    }
-
     /// Runs one round, and returns the figures of each version.
     private func measure(
         _ strategy: String, _ situation: Situation, round: Int, at places: [String], _ cluster: PostgreSQLTestCluster
@@ -189,7 +174,9 @@ struct ShopWorkload {
             let arguments =
                 [places[1], context.mark, strategy, "\(options.seconds)"] + numbers.map(String.init) + situation.options
                 + (context.servers.isPrivate ? ["guard"] : [])
-            async let blocked: Void = Self.block(situation, for: options.seconds, in: cluster)
+            let session = ShopSession(cluster: cluster, processes: situation.processes, seconds: options.seconds)
+            async let blocked: Void = situation.store == .blocked ? session.blockItems() : ()
+            async let percentInTurn: Double? = situation.store == .sampled ? session.percentInTurn() : nil
             figures[index] = try await OwnFolder.with("store") { folder in
                 let sell: (String) async throws -> Figures = {
                     try await Self.figures(of: situation.processes, program, [$0] + arguments)
@@ -197,10 +184,11 @@ struct ShopWorkload {
                 switch situation.store {
                 case .sqlite: return try await sell(folder + "/shop.db")
                 case .pooled: return try await TestPooler.with(size: 4, server: URL(string: places[0])?.port ?? 0, sell)
-                case .postgreSQL, .distant, .blocked: return try await sell(places[0])
+                case .postgreSQL, .distant, .blocked, .sampled: return try await sell(places[0])
                 }
             }
             try await blocked
+            figures[index].extra["turn_percent"] = try await percentInTurn
             // Else the next round would pay for the vacuum of these tables.
             _ = try await Program.run(
                 "\(cluster.programs)/psql", [cluster.url, "-qc", "DROP SCHEMA IF EXISTS reservations CASCADE"])

@@ -7,18 +7,18 @@ import Reservations
 struct FeedReader {
     let store: PostgreSQLReservationStore
 
-    /// How many entries one read examines for gaps.
+    /// How many entries one read examines for gaps at most.
     private static let window = 5_000
 
     /// Reads the newest entry, the last entry before the first gap, and the transactions that are writing. The snapshot
     /// is taken before the writers are listed.
     private static let probe = """
         SELECT n.sequence, n.reservation_id, micros(n.at), g.sequence, g.reservation_id, micros(g.at), pg_is_in_recovery(),
-            CASE WHEN n.sequence > run.last AND run.last - $1 < \(window) THEN ledger_writers() END
+            CASE WHEN n.sequence > run.last AND run.last - $1 < $2 THEN ledger_writers() END
         FROM (
             SELECT $1::bigint + count(*) AS last FROM (
                 SELECT e.sequence - row_number() OVER (ORDER BY e.sequence) AS start
-                FROM ledger e WHERE e.sequence > $1 ORDER BY e.sequence LIMIT \(window)
+                FROM ledger e WHERE e.sequence > $1 ORDER BY e.sequence LIMIT $2
             ) s WHERE s.start = $1
         ) run
         LEFT JOIN (SELECT * FROM ledger e WHERE e.sequence > 0 ORDER BY e.sequence DESC LIMIT 1) n ON true
@@ -26,7 +26,9 @@ struct FeedReader {
         """
 
     func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
-        let probe = try await store.readInIndexOrder(Self.probe, ["\(cursor)"])
+        // An event has an entry for each line, and most carts have only a few.
+        let window: Int = min(max(limit, 250), Self.window / 4) * 4
+        let probe = try await store.readInIndexOrder(Self.probe, ["\(cursor)", "\(window)"])
         guard probe[0, 6] == "f" else {
             throw StoreError(
                 .failed, "A standby cannot see which transactions are still writing: read the feed from the primary.")

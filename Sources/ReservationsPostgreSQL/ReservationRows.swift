@@ -1,7 +1,7 @@
 import Reservations
 
-/// Reads many reservations in one statement, with a row for each line. Calling `reservation_json` for each one, and
-/// decoding its result, takes several times as long.
+/// Reads many reservations in one statement, with a row for each line. Building and decoding JSON for each one
+/// takes several times as long.
 enum ReservationRows {
     /// A reservation, and the values of the columns that precede its own.
     typealias Entry = (values: [String?], reservation: Reservation)

@@ -5,16 +5,12 @@ struct SeatQueries {
     let store: PostgreSQLReservationStore
 
     func seats(ofItems items: [String], after last: Bucket?, limit: Int) async throws(StoreError) -> [ItemSeat] {
-        let sql: String = """
-            \(Self.seats) AND b.item >= $2 AND (b.item, b.label) > ($2, $3)
-            ORDER BY b.item, b.label LIMIT $4
-            """
-        let parameters: [String?] = [Statement.array(items), last?.item ?? "", last?.label ?? "", Answers.limit(limit)]
-        return try await Self.seats(in: store.readInIndexOrder(sql, parameters))
+        let parameters: [String?] = BucketPage.parameters(items: items, after: last, limit: limit)
+        return try await Self.seats(in: store.readInIndexOrder(BucketPage.sql(Self.seats), parameters))
     }
 
     static let seats: String = """
-        SELECT b.label, s.section, s.row_name, s.number, s.place, s.row_order, s.rank, b.item FROM bucket b
+        SELECT b.label, s.section, s.row_name, s.number, s.place, s.row_order, s.rank, b.night, b.item FROM bucket b
         LEFT JOIN LATERAL (SELECT * FROM reservation_seat x WHERE x.item = b.item AND x.label = b.label OFFSET 0) s ON true
         WHERE b.item = ANY ($1) AND b.kind = 'seat'
         """

@@ -36,30 +36,15 @@ extension PostgreSQLReservationStore {
 
     /// Reads a page of an item's buckets. See `ReservationStore.states(ofItem:after:limit:)`.
     public func states(ofItem item: String, after last: Bucket?, limit: Int) async throws(StoreError) -> [BucketState] {
-        guard let last else {
-            return try await states(
-                """
-                SELECT \(Self.columns) FROM bucket b WHERE b.item = $1 ORDER BY b.item, b.label, b.night LIMIT $2
-                """, [item, Answers.limit(limit)])
-        }
-        return try await states(
-            """
-            SELECT \(Self.columns) FROM bucket b
-            WHERE b.item = $1 AND (b.item, b.label, b.night) > ($2, $3, $4)
-            ORDER BY b.item, b.label, b.night LIMIT $5
-            """, [item, last.item, last.label, last.night, Answers.limit(limit)])
+        try await states(ofItems: [item], after: last, limit: limit)
     }
 
     package func states(ofItems items: [String], after last: Bucket?, limit: Int) async throws(StoreError)
         -> [BucketState]
     {
-        // With `item >= $2`, the index scan skips the items of earlier pages.
         try await states(
-            """
-            SELECT \(Self.columns) FROM bucket b
-            WHERE b.item = ANY ($1) AND b.item >= $2 AND (b.item, b.label, b.night) > ($2, $3, $4)
-            ORDER BY b.item, b.label, b.night LIMIT $5
-            """, [Statement.array(items), last?.item ?? "", last?.label ?? "", last?.night ?? "", Answers.limit(limit)])
+            BucketPage.sql("SELECT \(Self.columns) FROM bucket b WHERE b.item = ANY ($1)"),
+            BucketPage.parameters(items: items, after: last, limit: limit))
     }
 
     /// Reads a page of the names of the items that have buckets. See `ReservationStore.items(after:limit:)`.

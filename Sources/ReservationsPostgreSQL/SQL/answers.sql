@@ -15,11 +15,12 @@ CREATE OR REPLACE FUNCTION holder_lock(p_holder text) RETURNS bigint LANGUAGE sq
     SELECT hashtextextended(current_schema() || ':' || p_holder, 5091)
 $$;
 
--- A reservation in the snapshot of the calling statement. An overdue hold is reported as expired, even if its row does not
--- say so yet. Uses clock_timestamp() instead of now(), because the transaction may have waited a long time for a lock.
-CREATE OR REPLACE FUNCTION snapshot_json(p_id uuid) RETURNS text LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
+-- These reservations in the snapshot of the calling statement, with NULL for an unknown id. An overdue hold is reported as
+-- expired, even if its row does not say so yet. Uses clock_timestamp() instead of now(), because the transaction may have
+-- waited a long time for a lock.
+CREATE OR REPLACE FUNCTION snapshots(p_ids uuid[]) RETURNS text[] LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
-    RETURN (
+    RETURN ARRAY(SELECT (
         SELECT json_build_object(
             'id', r.id, 'holder', r.holder, 'state', CASE WHEN o.is_over THEN 'expired' ELSE r.state END,
             'expiresAt', micros(r.expires_at), 'hardDeadline', micros(r.hard_deadline), 'createdAt', micros(r.created_at),
@@ -34,14 +35,15 @@ BEGIN
         )::text
         FROM reservation r,
             LATERAL (SELECT r.state = 'held' AND r.expires_at <= clock_timestamp() AS is_over OFFSET 0) o
-        WHERE r.id = p_id);
+        WHERE r.id = t.id
+    ) FROM (SELECT unnest(p_ids) AS id) t);
 END
 $$;
 
 -- The current state of a reservation, even if it was committed after the calling statement began.
 CREATE OR REPLACE FUNCTION reservation_json(p_id uuid) RETURNS text LANGUAGE plpgsql AS $$
 BEGIN
-    RETURN snapshot_json(p_id);
+    RETURN (snapshots(ARRAY[p_id]))[1];
 END
 $$;
 

@@ -176,7 +176,7 @@ CREATE OR REPLACE FUNCTION read_results(p_callers text[], p_keys text[])
     LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
     RETURN QUERY
-    SELECT r.caller, r.key, r.operation, r.fingerprint, snapshot_json(r.reservation_id)
+    SELECT r.caller, r.key, r.operation, r.fingerprint, (snapshots(ARRAY[r.reservation_id]))[1]
     FROM unnest(p_callers, p_keys) AS t(caller, key),
         LATERAL (SELECT * FROM request x WHERE x.caller = t.caller AND x.key = t.key OFFSET 0) r
     WHERE r.reservation_id IS NOT NULL;

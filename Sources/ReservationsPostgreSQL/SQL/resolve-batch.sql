@@ -52,7 +52,7 @@ BEGIN
         reference = coalesce(r.reference, CASE p_kind WHEN 'confirm' THEN split_part(p_keys[array_position(p_ids, r.id)], chr(31), -1) END)
     WHERE r.id = ANY (ids);
     PERFORM settle_lines(ids, p_kind, ARRAY(SELECT p_actors[m] FROM unnest(members) m));
-    SELECT array_agg(snapshot_json(t.id)), min(t.expiry) INTO answers, first_end FROM (SELECT unnest(ids), unnest(ends)) t(id, expiry);
+    SELECT snapshots(ids), min(e) INTO answers, first_end FROM unnest(ends) e;
     buckets := units.buckets;
     quantities := units.quantities;
 END

@@ -20,12 +20,13 @@ struct IDMatcher {
     private let storedByTidyText: [String: String]
     private let allowsSimilar: Bool
     private let marksNumbers: Bool
-    private var listed: Set<String> = []
+    private let cells: [String]
     /// The first row of each new id, by its spelling.
     private var newIDs: [String: (id: String, row: Int)] = [:]
     private lazy var storedBySpelling = Dictionary(
         stored.map { (Self.spelling(of: $0, in: column), $0) }, uniquingKeysWith: min)
-    private lazy var readings = stored.subtracting(listed).sorted().reduce(into: Readings()) { readings, id in
+    private lazy var readings: Readings = stored.subtracting(cells.map(id)).sorted().reduce(into: Readings()) {
+        readings, id in
         let reading = SpreadsheetReading(id)
         for value in reading.values { readings.byValue[value, default: []].append((id, reading.form)) }
         for value in reading.relatives { readings.byRelative[value, default: []].append((id, reading.form)) }
@@ -39,7 +40,7 @@ struct IDMatcher {
         storedByTidyText = Dictionary(
             stored.map { (CellText.tidy($0), $0) }.filter { $0.0 != $0.1 }, uniquingKeysWith: min)
         self.allowsSimilar = allowsSimilar
-        listed = Set(cells.map(id))
+        self.cells = cells
     }
 
     /// The id that a cell stands for. The apostrophe that an export adds is removed, unless the store has the id only

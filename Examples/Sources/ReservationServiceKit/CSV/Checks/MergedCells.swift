@@ -37,8 +37,9 @@ struct MergedCells {
 
     /// The evidence is a seat that is alone in its row of the hall, above unnamed seats that continue that row.
     private func firstMerged(at level: Int) -> StockRow? {
+        guard entries.first?.identity[level].isEmpty == false else { return nil }
         let unnamed: Set<[Words]> = Set(entries.lazy.map(\.identity).filter { $0[level].isEmpty })
-        guard !unnamed.isEmpty, !entries[0].identity[level].isEmpty else { return nil }
+        guard !unnamed.isEmpty else { return nil }
         let sizes: [ArraySlice<Words>: Int] = Dictionary(
             entries.map { ($0.identity.prefix(2), 1) }, uniquingKeysWith: +)
         let isNamedInStore: [String: Bool] = stored.reduce(into: [:]) { names, seat in

@@ -12,26 +12,52 @@ struct SeatMatcher {
     /// The labels of the stored seats, except for withdrawn ones.
     private let onSale: Set<String>
     private let allowsSimilar: Bool
-    private var byAddress: [[Words]: [String]] = [:]
+    /// If several seats have one address, the first of their labels.
+    private var byAddress: [[Words]: String] = [:]
     /// The seats that have no location, by the words of their labels.
     private var byLabel: [Words: [String]] = [:]
 
-    init(stored seats: [Seat], onSale: Set<String>, allowsSimilar: Bool) {
+    /// Returns the rows with the labels of their seats.
+    static func label(
+        _ rows: [StockRow], stored: [Seat], onSale: Set<String>, allowsSimilar: Bool, refusal: inout ImportRefusal
+    ) -> [StockRow] {
+        guard stored.contains(where: { $0.location != nil }) || rows.contains(where: { $0.seating != nil }) else {
+            return rows
+        }
+        let matcher = SeatMatcher(stored: stored, onSale: onSale, allowsSimilar: allowsSimilar)
+        return matcher.label(known: rows) ?? matcher.label(rows, refusal: &refusal)
+    }
+
+    private init(stored seats: [Seat], onSale: Set<String>, allowsSimilar: Bool) {
         stored = Dictionary(seats.map { ($0.label, $0) }) { first, _ in first }
         self.onSale = onSale
         self.allowsSimilar = allowsSimilar
-        for seat in seats.sorted(by: { $0.label < $1.label }) {
-            guard let identity = seat.location.map({ SeatAddress($0).identity }) else {
+        let cache = WordCache()
+        for seat in seats {
+            guard let identity = seat.location.map({ SeatAddress($0, cache: cache).identity }) else {
                 byLabel[SeatAddress.words(of: seat.label), default: []].append(seat.label)
                 continue
             }
-            byAddress[identity, default: []].append(seat.label)
+            if let other = byAddress.updateValue(seat.label, forKey: identity), other < seat.label {
+                byAddress[identity] = other
+            }
         }
     }
 
-    /// Returns the rows with the labels of their seats.
-    func label(_ rows: [StockRow], refusal: inout ImportRefusal) -> [StockRow] {
-        guard !byAddress.isEmpty || rows.contains(where: { $0.seating != nil }) else { return rows }
+    /// Returns `nil` unless each row names a stored seat by its id or its address, so that nothing has to be inferred.
+    private func label(known rows: [StockRow]) -> [StockRow]? {
+        var rows: [StockRow] = rows
+        for index in rows.indices {
+            if let seating = rows[index].seating {
+                guard let label = seating.id ?? byAddress[seating.address.identity] else { return nil }
+                rows[index].bucket = .seat(rows[index].bucket.item, label)
+            }
+            guard stored[Self.label(of: rows[index])] != nil else { return nil }
+        }
+        return rows
+    }
+
+    private func label(_ rows: [StockRow], refusal: inout ImportRefusal) -> [StockRow] {
         let words = rows.map { SeatAddress.words(of: Self.label(of: $0)) }
         let counts = Dictionary(words.map { ($0, 1) }, uniquingKeysWith: +)
         let isUnique = words.map { counts[$0] == 1 }
@@ -79,10 +105,10 @@ struct SeatMatcher {
     /// - Parameter uses: For each spelling, the number of seats in the file that it could mean.
     private func storedLabel(of address: SeatAddress, cell: String?, uses: [Words: Int]) -> String? {
         guard !stored.isEmpty else { return nil }
-        if let label = byAddress[address.identity]?.first { return label }
+        if let label = byAddress[address.identity] { return label }
         if let cell, let seat = stored[cell], seat.location == nil { return cell }
         // The stored seats may have no sections yet.
-        if uses[address.spellings[1]] == 1, let label = byAddress[[[]] + address.identity.dropFirst()]?.first {
+        if uses[address.spellings[1]] == 1, let label = byAddress[[[]] + address.identity.dropFirst()] {
             return label
         }
         for spelling in address.spellings where uses[spelling] == 1 {

@@ -17,6 +17,10 @@ struct SeatNumbering {
     private let lines: [Line]
 
     init(_ entries: [Entry]) {
+        guard entries.contains(where: \.isNew) else {
+            lines = []
+            return
+        }
         let seats: Line = entries.enumerated().compactMap { index, entry in
             Int(entry.address.number).map { (index, $0, entry) }
         }

@@ -20,7 +20,7 @@ struct UnavailableSeats {
     init(_ table: StockTable) {
         let header: StockHeader = table.header
         guard header.has(.seat), header.has(.capacity) || header.lacks(.capacity) else { return }
-        let rows = table.rows.filter { !table[$0, .seat].isEmpty && Self.number(in: table[$0, .capacity]) != 0 }
+        lazy var rows = table.rows.filter { !table[$0, .seat].isEmpty && Self.number(in: table[$0, .capacity]) != 0 }
         for (position, title) in header.unread where !header.isExport || CellText.folded(title.text) != "sold" {
             guard title.names(.capacity) || title.namesUnavailability || title.namesAvailability else { continue }
             var remedy: String = "if a seat is not for sale, give it a 0 in the column capacity"

@@ -31,6 +31,12 @@ struct ImportPlan {
         rows["terms"] = changing.map(\.row)
     }
 
+    /// Whether the store had all the file's capacities, terms and locations when it was read.
+    var isInEffect: Bool {
+        terms.isEmpty
+            && updates.allSatisfy { $0.withdrawals.isEmpty && $0.expectedChanges(appliesCounts: true).isEmpty }
+    }
+
     var closing: [ItemUpdate] { updates.filter(\.closes) }
 
     /// The idempotency key depends on the counts alone. Saving the file again, sorting it or correcting a name makes no new count.

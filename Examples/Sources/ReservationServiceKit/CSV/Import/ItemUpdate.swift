@@ -7,7 +7,10 @@ struct ItemUpdate {
     private static let holdsAdvice = "wait until the holds expire, or cancel them"
 
     let item: ListedItem
-    private let stored: [Bucket: BucketState]
+    private let stored: StoredBuckets
+    private let capacityChanges: [CapacityChange]
+    /// The stored buckets that the file does not list.
+    private let unlisted: [BucketState]
     private let isClosed: Bool
     private let oldTerms: ItemTerms
     private let oldSeats: [Seat]
@@ -24,14 +27,14 @@ struct ItemUpdate {
     ) {
         self.demoBuckets = demoBuckets
         self.item = item
-        stored = Dictionary(buckets.map { ($0.bucket, $0) }) { first, _ in first }
+        stored = StoredBuckets(buckets)
         isClosed = state?.isClosed ?? false
         oldTerms = state?.terms ?? ItemTerms(item.id)
         oldSeats = seats
-        let listed = Set(item.rows.map(\.bucket))
-        let isWhole = buckets.allSatisfy { $0.bucket.kind != item.kind || listed.contains($0.bucket) }
-        layout = LayoutUpdate(
-            item.rows, header: header, stored: seats, listsAllSeats: onSale.isSubset(of: listed.map(\.label)))
+        (capacityChanges, unlisted) = stored.compare(with: item.rows)
+        let isWhole = unlisted.allSatisfy { $0.bucket.kind != item.kind }
+        let listsAllSeats: Bool = !unlisted.contains { onSale.contains($0.bucket.label) }
+        layout = LayoutUpdate(item.rows, header: header, stored: seats, listsAllSeats: listsAllSeats)
         var terms = oldTerms
         terms.kind = item.kind
         // A column that is empty in all rows of the item removes a term. A missing column leaves the term unchanged.
@@ -68,23 +71,15 @@ struct ItemUpdate {
 
     /// The capacity changes that the file would make, based on the values that were read from the store.
     func expectedChanges(appliesCounts: Bool) -> [CapacityChange] {
-        item.rows.compactMap { row in
-            let state = stored[row.bucket]
-            let capacity: Int? =
-                switch row.units {
-                case .capacity(let capacity): capacity
-                case .onHand(let count) where appliesCounts: count + (state?.sold ?? 0)
-                default: nil
-                }
-            guard let capacity, capacity != state?.capacity else { return nil }
-            return CapacityChange(bucket: row.bucket, before: state?.capacity, after: capacity)
-        }
+        if case .onHand = item.rows.first?.units, !appliesCounts { return [] }
+        return capacityChanges
     }
 
     /// The levels that take off sale any demo stock that has the same item id and that the file does not list.
     var withdrawals: [StockLevel] {
-        demoBuckets.subtracting(item.rows.lazy.map(\.bucket)).sorted().compactMap { stored[$0] }
-            .filter { $0.available > 0 }.map { StockLevel($0.bucket, capacity: $0.held + $0.sold) }
+        unlisted.filter { demoBuckets.contains($0.bucket) && $0.available > 0 }.map {
+            StockLevel($0.bucket, capacity: $0.held + $0.sold)
+        }
     }
 
     /// Whether a new capacity is too low for the held units. Some of those holds may have expired.
@@ -123,11 +118,12 @@ struct ItemUpdate {
     }
 
     func check(takenSeats: [Int: UnavailableSeats.Cause], refusal: inout ImportRefusal) {
-        for row in item.rows where stored[row.bucket]?.sold != 1 {
-            guard let cause = takenSeats[row.number], cause.isSale || stored[row.bucket]?.held != 1 else { continue }
+        for row in item.rows {
+            guard let cause = takenSeats[row.number], stored[row.bucket]?.sold != 1 else { continue }
+            guard cause.isSale || stored[row.bucket]?.held != 1 else { continue }
             refusal.addGuess(row: row.number, nil, cause.sentence)
         }
-        if oldTerms.kind != item.kind, let other = stored.keys.first(where: { $0.kind != item.kind }) {
+        if oldTerms.kind != item.kind, let other = unlisted.first(where: { $0.bucket.kind != item.kind })?.bucket {
             return refusal.add(
                 row: item.firstRow, .item,
                 "\"\(item.id)\" has \(item.kind.stockName) in this file, but \(other.kind.stockName) in the "
@@ -160,7 +156,7 @@ struct ItemUpdate {
     }
 
     private func shortfall(of row: StockRow) -> String? {
-        guard case .capacity(let capacity) = row.units, let state = stored[row.bucket],
+        guard !capacityChanges.isEmpty, case .capacity(let capacity) = row.units, let state = stored[row.bucket],
             capacity < state.held + state.sold
         else {
             return nil
@@ -221,9 +217,8 @@ struct ItemUpdate {
     private var remarks: [String] {
         var lines: [String] = []
         if !stored.isEmpty, oldTerms.kind == nil { lines.append("was in the store before any import") }
-        let listed = Set(item.rows.map(\.bucket) + withdrawals.filter { $0.capacity == 0 }.map(\.bucket))
-        let unlisted = stored.values.count { $0.capacity > 0 && !listed.contains($0.bucket) }
-        if unlisted > 0 { lines.append("keeps \(places(unlisted)) that the file does not list") }
+        let kept: Int = unlisted.count { $0.capacity > 0 } - withdrawals.count { $0.capacity == 0 }
+        if kept > 0 { lines.append("keeps \(places(kept)) that the file does not list") }
         if !keptTerms.isEmpty {
             lines.append(
                 "keeps its \(keptTerms.map(\.rawValue).joined(separator: ", ")): an empty column removes a "

@@ -17,7 +17,8 @@ struct ListedItem {
         var seats = IDMatcher(
             .seat, stored: stored.map(\.bucket.label), cells: listed.map(\.bucket.label),
             allowsSimilar: allowsSimilarIDs)
-        var firstRows: [Bucket: Int] = [:]
+        var firstRows = [Bucket: Int](minimumCapacity: listed.count)
+        rows.reserveCapacity(listed.count)
         for var row in listed where hasSameKind(row, refusal: &refusal) {
             addTerms(of: row, refusal: &refusal)
             let seat = seats.id(in: row.bucket.label)

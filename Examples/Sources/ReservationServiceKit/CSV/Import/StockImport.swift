@@ -90,8 +90,8 @@ package struct StockImport {
             // The first import withdraws the demo's seats.
             let demoBuckets: Set<Bucket> = try await stored.demoBuckets(of: id)
             let onSale = Set(buckets.filter { $0.capacity > 0 && !demoBuckets.contains($0.bucket) }.map(\.bucket.label))
-            let matcher = SeatMatcher(stored: seats, onSale: onSale, allowsSimilar: options.allowsSimilarIDs)
-            let labelled = matcher.label(rows, refusal: &refusal)
+            let labelled = SeatMatcher.label(
+                rows, stored: seats, onSale: onSale, allowsSimilar: options.allowsSimilarIDs, refusal: &refusal)
             MergedCells(labelled, stored: seats).check(refusal: &refusal)
             let item = ListedItem(
                 id, listed: labelled, stored: buckets, allowsSimilarIDs: options.allowsSimilarIDs, refusal: &refusal)
@@ -140,6 +140,7 @@ package struct StockImport {
             try await close(plan.closing)
         }
         guard !plan.counts.isEmpty else {
+            if plan.isInEffect { return StocktakeResult(isRepetition: false, changes: [], available: []) }
             let changes = try await inventory.set(plan.levels, terms: plan.terms, actor: "import", dryRun: dryRun)
             return StocktakeResult(isRepetition: false, changes: changes, available: [])
         }

@@ -19,27 +19,27 @@ struct SeatAddress {
     /// Whether the cell of the seat repeats its row, as `A12` does.
     private(set) var isWrittenInFull: Bool = false
 
-    init(_ location: SeatLocation) {
+    init(_ location: SeatLocation, cache: WordCache = WordCache()) {
         section = location.section
         row = location.row
         number = location.number
-        identity = [section, row, number].map(Self.words)
+        identity = [cache.words(of: section), cache.words(of: row), cache.words(of: number)]
     }
 
-    init(section: String, row: String, seat: String) {
+    init(section: String, row: String, seat: String, cache: WordCache = WordCache()) {
         self.section = section
         let row = Self.plain(row)
         let seat = Self.plain(seat)
-        var words = Self.words(of: seat)
+        var words = cache.words(of: seat)
         // If the row is empty, take it from a seat such as `A12`.
         let hasOwnRow = row.isEmpty && words.count == 2 && !CellText.isDigits(words[0]) && CellText.isDigits(words[1])
         self.row = hasOwnRow ? words[0].uppercased() : row
         let last = words.popLast()
-        let rowWords = Self.words(of: self.row)
-        let sectionWords = Self.words(of: section)
+        let rowWords = cache.words(of: self.row)
+        let sectionWords = cache.words(of: section)
         isWrittenInFull = !words.isEmpty && (words == rowWords || words == sectionWords + rowWords)
         number = (words.isEmpty || isWrittenInFull ? last?.uppercased() : nil) ?? seat
-        identity = [sectionWords, rowWords, Self.words(of: number)]
+        identity = [sectionWords, rowWords, cache.words(of: number)]
     }
 
     /// `Stalls A12`, `12A` or `Box 3-1`.

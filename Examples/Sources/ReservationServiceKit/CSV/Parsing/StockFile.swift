@@ -34,7 +34,7 @@ package struct StockFile {
         }
         let text: String = try SavedText.read(bytes, encoding: encoding)
         let table = try StockTable(text, mapping: columns, item: item, progress: progress)
-        let reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone, decimalMark: decimalMark)
+        var reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone, decimalMark: decimalMark)
         header = table.header
         headerRow = table.headerRow
         refusal = table.refusal

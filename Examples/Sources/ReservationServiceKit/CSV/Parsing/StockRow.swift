@@ -8,14 +8,28 @@ struct StockRow {
         case onHand(Int)
     }
 
-    /// A seat's location, as far as its cells give it.
-    struct Seating {
+    /// A seat's location, as far as its cells give it. It is a class, because an import copies its rows several times.
+    final class Seating {
         let address: SeatAddress
         let position: Int?
         let rank: Int?
         let rowOrder: Int?
         /// The seat's label, if the file has one in `seat_id`.
         let id: String?
+
+        /// Returns `nil` unless the cells are those of a seat with a section, a row or an id.
+        fileprivate init?(_ values: [StockColumn: String], cache: WordCache) {
+            guard let seat = values[.seat], values[.section] ?? values[.row] ?? values[.seatID] != nil else {
+                return nil
+            }
+            address = SeatAddress(
+                section: values[.section] ?? "", row: values[.row] ?? "", seat: SpreadsheetText.unprotecting(seat),
+                cache: cache)
+            position = values[.position].flatMap { Int($0) }
+            rank = values[.rank].flatMap { Int($0) }
+            rowOrder = values[.rowOrder].flatMap { Int($0) }
+            id = values[.seatID]
+        }
     }
 
     let number: Int
@@ -65,9 +79,14 @@ struct StockRowReader {
     /// Numeric columns that contain only words, such as `window` or `VIP`, and so must mean something else.
     private let wordyColumns: [StockColumn]
     private var numbers: [StockColumn: NumberReader] = [:]
-    private let sections: Set<String>
+    private var doubts: RowDoubts
     private let nights: TimeReader
     private let times: TimeReader
+    private let words: WordCache = WordCache()
+    /// Each column's last valid id, which the next row often repeats.
+    private var latestIDs: [StockColumn: String] = [:]
+    /// The rows of an item mostly have the same terms, and then share one dictionary.
+    private var latestTerms: [StockColumn: String] = [:]
 
     init(_ table: StockTable, dateOrder: DateOrder?, timeZone: ImportZone?, decimalMark: Character?) {
         self.table = table
@@ -79,7 +98,7 @@ struct StockRowReader {
         columns = StockColumn.allCases.filter {
             (table.header.has($0) || $0 == .item || $0 == .capacity) && !wordy.contains($0)
         }
-        sections = table.values(of: .section)
+        doubts = RowDoubts(sections: table.values(of: .section))
         nights = TimeReader(cells: table.values(of: .night), order: dateOrder)
         times = TimeReader(
             cells: table.values(of: .opens).union(table.values(of: .closes)), order: dateOrder, zone: timeZone)
@@ -95,7 +114,7 @@ struct StockRowReader {
     }
 
     /// Adds all flaws of the row to `refusal`. Returns `nil` if it cannot tell which bucket is meant.
-    func read(_ row: StockTable.Row, refusal: inout ImportRefusal) -> StockRow? {
+    mutating func read(_ row: StockTable.Row, refusal: inout ImportRefusal) -> StockRow? {
         guard !table.header.isOverrun(by: row.cells) else {
             refusal.add(
                 row: row.number,
@@ -129,27 +148,21 @@ struct StockRowReader {
         let units: StockRow.Units =
             values[.onHand].flatMap { Int($0) }.map { .onHand($0) }
             ?? .capacity(values[.capacity].flatMap { Int($0) } ?? 1)
+        if StockRow.termColumns.contains(where: { values[$0] != latestTerms[$0] }) {
+            latestTerms = values.filter { StockRow.termColumns.contains($0.key) }
+        }
         return StockRow(
             number: row.number, bucket: bucket ?? .counted(item),
             units: flawed.isDisjoint(with: [.capacity, .onHand]) ? units : nil,
-            terms: values.filter { StockRow.termColumns.contains($0.key) },
-            doubts: RowDoubts.find(in: row, of: table, sections: sections),
-            seating: Self.seating(values), sold: values[.sold], isClosed: values[.closed] != nil)
-    }
-
-    private static func seating(_ values: [StockColumn: String]) -> StockRow.Seating? {
-        guard let seat = values[.seat], values[.section] ?? values[.row] ?? values[.seatID] != nil else { return nil }
-        return StockRow.Seating(
-            address: SeatAddress(
-                section: values[.section] ?? "", row: values[.row] ?? "", seat: SpreadsheetText.unprotecting(seat)),
-            position: values[.position].flatMap { Int($0) }, rank: values[.rank].flatMap { Int($0) },
-            rowOrder: values[.rowOrder].flatMap { Int($0) }, id: values[.seatID])
+            terms: latestTerms,
+            doubts: doubts.find(in: row, of: table),
+            seating: StockRow.Seating(values, cache: words), sold: values[.sold], isClosed: values[.closed] != nil)
     }
 
     /// Returns the cell's normalized value, or `nil` if the cell is empty and may be.
-    private func value(of column: StockColumn, in row: StockTable.Row) throws(CellFlaw) -> String? {
+    private mutating func value(of column: StockColumn, in row: StockTable.Row) throws(CellFlaw) -> String? {
         let cell = table[row, column]
-        var isSeat: Bool { !table[row, .seat].isEmpty }
+        let isSeat: Bool = !table[row, .seat].isEmpty
         func read(_ range: ClosedRange<Int>) throws(CellFlaw) -> Int { try numbers[column]?.read(cell, in: range) ?? 0 }
         if cell.isEmpty {
             try checkEmpty(column, in: row)
@@ -160,7 +173,7 @@ struct StockRowReader {
             throw CellFlaw(cell, "is a spreadsheet error: fix the formula in this cell")
         }
         switch column {
-        case .item: return try identifier(cell) { .counted($0) }
+        case .item, .seat, .seatID: return try identifier(cell, in: column)
         case .night:
             if isSeat {
                 throw CellFlaw("a row can have a seat or a night, but not both: use a separate item for each show")
@@ -187,8 +200,7 @@ struct StockRowReader {
             return String(try read(0...Self.largest))
         case .limit: return String(try read(1...Self.largest))
         case .opens, .closes: return try times.instant(cell, allowsDay: column == .opens)
-        case .section, .row: return SpreadsheetText.unprotecting(try identifier(cell) { .seat("any", $0) })
-        case .seat, .seatID: return try identifier(cell) { .seat("any", $0) }
+        case .section, .row: return SpreadsheetText.unprotecting(try identifier(cell, in: column))
         case .position: return String(try read(0...100_000))
         case .rank: return String(try read(0...1_000_000_000))
         case .rowOrder: return String(try read(0...1_000_000))
@@ -232,13 +244,17 @@ struct StockRowReader {
         )
     }
 
-    private func identifier(_ cell: String, of bucket: (String) -> Bucket) throws(CellFlaw) -> String {
+    private mutating func identifier(_ cell: String, in column: StockColumn) throws(CellFlaw) -> String {
+        guard cell != latestIDs[column] else { return cell }
+        let name: String = SpreadsheetText.unprotecting(cell)
+        let bucket: Bucket = column == .item ? .counted(name) : .seat("any", name)
         do {
             // Check the library's rules for names now. `Inventory.set` would check them too, but it needs a store.
-            _ = try Cart(merging: [Line(bucket(SpreadsheetText.unprotecting(cell)))], limits: ReservationLimits())
+            _ = try Cart(merging: [Line(bucket)], limits: ReservationLimits())
         } catch {
             throw CellFlaw(cell, "cannot be used. \(error.message)")
         }
+        latestIDs[column] = cell
         return cell
     }
 }

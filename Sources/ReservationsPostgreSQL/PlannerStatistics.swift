@@ -5,8 +5,8 @@ struct PlannerStatistics {
     let store: PostgreSQLReservationStore
     let timeout: Duration
 
-    /// An application may also build its keys from the id. A short id counts there only as a whole word, because nearly
-    /// every random key contains it by chance.
+    /// An application may also build its keys from the id. A short number counts there only if it is not part of a
+    /// longer one, because random keys contain it by chance.
     private static let tablesWithSample: String = """
         SELECT DISTINCT s.tablename
         FROM (VALUES ('reservation', 'holder'), ('ledger', 'actor'), ('request', 'caller'), ('request', 'key')) c(name, attribute),
@@ -15,11 +15,12 @@ struct PlannerStatistics {
                 WHERE x.schemaname = current_schema() AND x.tablename = c.name::name AND x.attname = c.attribute::name OFFSET 0
             ) s, unnest(s.most_common_vals::text::text[] || s.histogram_bounds::text::text[]) v
         WHERE v = $1 OR c.attribute = 'key' AND strpos(v, $1) > 0 AND (
-            length($1) >= 8 OR strpos(\(words(of: "v")), \(words(of: "$1"))) > 0)
+            length($1) >= 5 OR $1 ~ '[^0-9A-Fa-f-]' OR strpos(\(numbers(in: "v")), \(numbers(in: "$1"))) > 0)
         """
 
-    private static func words(of text: String) -> String {
-        "' ' || regexp_replace(\(text), '[^0-9A-Za-z]', ' ', 'g') || ' '"
+    /// Puts spaces around the hexadecimal numbers in a text.
+    private static func numbers(in text: String) -> String {
+        "' ' || regexp_replace(\(text), '[^0-9A-Fa-f]', ' ', 'g') || ' '"
     }
 
     /// Samples each table again whose statistics have the id of an erased holder.

@@ -53,8 +53,10 @@ local function tokens(count)
   return acquire({KEYS[5], KEYS[6]}, arguments)
 end
 
--- These change nothing. A user who may run just the plain lock's commands fails here, and not halfway.
-local function check_permissions()
+-- These change nothing. A server that is out of memory judges a script by its first write, and so refuses only new tickets. And a user
+-- who may run just the plain lock's commands fails here, and not halfway.
+local function check_permissions(needs_memory)
+  if needs_memory then redis.call('ZADD', order, 'XX', '+inf', '') end
   redis.call('HDEL', tickets, '')
   redis.call('ZRANK', order, '')
   redis.call('PEXPIREAT', order, digits(now + 2 * 86400000))
@@ -70,7 +72,7 @@ local may_enter = asks and role ~= 'plain' and not ARGV.pause and ARGV[5] + 0 <=
 local is_free = may_enter and redis.call('EXISTS', gate, tickets, order, expiries) == 0
 local grant = is_free and select(2, pcall(tokens, '1'))
 if type(grant) == 'table' and (grant[1] == 1 or grant[1] == 2) then
-  check_permissions()
+  check_permissions(grant[1] == 2)                           -- a refused token was not written
   local number, last = digits(us), digits(now + ARGV[4] + 1)
   local ticket = {weight = ARGV[5] + 0, limit = ARGV[6] + 0, role = role, metadata = ARGV[10], attempt = attempt,
                   channel = ARGV[8], number = ARGV[7] ~= '0' and ARGV[7] or number, admitted = true}
@@ -103,9 +105,7 @@ if is_last and select(2, member(expiries, 0)) >= now then
   return 1
 end
 
--- This changes nothing. A server that is out of memory judges a script by its first write, and so refuses only new tickets.
-if not mine then redis.call('ZADD', order, 'XX', '+inf', '') end
-check_permissions()
+check_permissions(not mine)
 
 if not queue then
   queue = {count = 0, explicit = 0, admitted = 0, weight = 0, number = '0'}

@@ -4,7 +4,8 @@ package enum BatchMode: Equatable, Sendable {
     case wait
     /// The batch leaves out the members that would have to wait.
     case skip
-    /// Like ``skip``, but the batch waits up to `wait` until no other batch of this mode has buckets locked.
+    /// Like ``skip``, but the batch waits up to `wait` until no other batch of this mode has buckets locked. If it
+    /// has to start over, it waits a second time.
     case takeTurn(wait: Duration)
 }
 

@@ -75,7 +75,10 @@ final class NearbySeats: Sendable {
         let availability: SeatAvailability = try await store.availability(ofSeats: item, since: cursor)
         let updated: Entry? = halls.withLock { halls in
             guard halls[.counted(item)]?.layoutVersion == availability.layoutVersion else { return nil }
-            halls[.counted(item)]?.apply(availability, at: now)
+            // An overlapping read may have set the entry back, and these changes would then leave a gap.
+            if cursor ?? .min <= halls[.counted(item)]?.cursor ?? .min {
+                halls[.counted(item)]?.apply(availability, at: now)
+            }
             return halls[.counted(item)]
         }
         if let updated { return updated }

@@ -133,8 +133,8 @@ $$;
 --   pessimistic   p_lock_timeout limits the wait for a lock
 --   optimistic    p_versions: a cart is held only if its buckets have not changed since they were read
 --   fenced        p_token: a cart is held only if its buckets have seen no greater token, and stores this token in them
--- Lock order: requests, holders, buckets. Functions are called in assignments, which avoids starting an executor for
--- each call.
+-- Lock order: requests, holders, buckets. The turn comes before the buckets, and for 1.0.0 before all. Functions are
+-- called in assignments, which avoids starting an executor for each call.
 CREATE OR REPLACE FUNCTION claim_batch(
     p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],

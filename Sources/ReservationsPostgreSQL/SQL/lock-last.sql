@@ -79,12 +79,13 @@ EXCEPTION WHEN SQLSTATE 'RS005' THEN
 END
 $$;
 
--- Returns those of the undecided members that can be granted without a look at their locked buckets, and the time at
--- which their holds begin. It locks their holders. It refuses nobody: `admit` decides the other members.
+-- Returns those of the undecided members that can be granted without a look at their locked buckets, the time at which
+-- their holds begin, and the time at which the first of their sales closes. It locks their holders. It refuses nobody:
+-- `admit` decides the other members.
 CREATE OR REPLACE FUNCTION clear_claims(
     p_outcomes text[], p_ids uuid[], p_holders text[], p_ttls bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_items text[], p_quantities bigint[], p_buckets bigint[], p_allowances bigint[],
-    OUT members int[], OUT moment timestamptz
+    OUT members int[], OUT moment timestamptz, OUT deadline timestamptz
 ) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     -- A bucket needs this many times the units that the batch wants, because other batches may get their turns first.
@@ -94,6 +95,8 @@ DECLARE
     is_restricted CONSTANT boolean := cardinality(array_remove(p_allowances, NULL)) > 0;
     candidates int[] := array_positions(p_outcomes, NULL);
     scarce bigint[];
+    items text[];
+    opening timestamptz;
     busy_holders text[];
     facts record;
     m int;
@@ -116,7 +119,9 @@ BEGIN
     END IF;
     busy_holders := lock_holders(ARRAY(SELECT p_holders[c] FROM unnest(candidates) c WHERE p_limits[c] IS NOT NULL OR is_restricted), false);
     moment := clock_timestamp();
-    IF any_outside_window(ARRAY(SELECT p_items[n] FROM unnest(candidates) c, generate_series(p_firsts[c], p_lasts[c]) n), moment) THEN
+    items := ARRAY(SELECT p_items[n] FROM unnest(candidates) c, generate_series(p_firsts[c], p_lasts[c]) n);
+    SELECT min(i.closes_at), max(i.opens_at) INTO deadline, opening FROM reservation_item i WHERE i.item = ANY (items);
+    IF moment < opening OR moment >= deadline THEN
         RETURN;
     END IF;
     facts := member_facts(p_ids, p_holders, is_restricted, moment);
@@ -139,7 +144,7 @@ $$;
 -- written nothing.
 CREATE OR REPLACE FUNCTION hold_before_turn(
     p_members int[], p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_firsts int[], p_lasts int[],
-    p_kinds text[], p_buckets bigint[], p_quantities bigint[], p_moment timestamptz
+    p_kinds text[], p_buckets bigint[], p_quantities bigint[], p_moment timestamptz, p_deadline timestamptz
 ) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
     taken record;
@@ -147,7 +152,7 @@ DECLARE
     slow_transaction text;
 BEGIN
     taken := insert_holds(p_members, p_ids, p_holders, p_ttls, p_totals, p_firsts, p_lasts, p_kinds, p_buckets, p_quantities, NULL, p_moment);
-    PERFORM lock_last(taken.bucket_ids, taken.sums, 'infinity');
+    PERFORM lock_last(taken.bucket_ids, taken.sums, p_deadline);
     PERFORM add_held(taken.bucket_ids, taken.sums, NULL);
     RETURN true;
 EXCEPTION WHEN SQLSTATE 'RS005' THEN
@@ -172,7 +177,9 @@ DECLARE
 BEGIN
     IF clear.members = '{}' THEN
         PERFORM take_turn();
-    ELSIF hold_before_turn(clear.members, ids, holders, p_ttls, p_totals, p_firsts, p_lasts, p_kinds, p_buckets, p_quantities, clear.moment) THEN
+    ELSIF hold_before_turn(
+        clear.members, ids, holders, p_ttls, p_totals, p_firsts, p_lasts, p_kinds, p_buckets, p_quantities, clear.moment, clear.deadline)
+    THEN
         FOREACH m IN ARRAY clear.members LOOP
             outcomes[m] := 'held';
             answers[m] := created;

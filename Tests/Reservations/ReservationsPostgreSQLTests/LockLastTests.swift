@@ -167,6 +167,26 @@ struct LockLastTests {
         }
     }
 
+    @Test("A sale that closes while the batch waits for its turn grants nothing")
+    func closing() async throws {
+        try await withPatientShop { shop, store, bystander in
+            _ = try await shop.stock("shirt", 100, limit: 9)
+            let (answers, _) = try await Self.whileWaiting(
+                bystander,
+                {
+                    _ = try await store.client.query("UPDATE reservation_item SET closes_at = now() + interval '1 s'")
+                    return try await store.attempt(batch: [Self.claim(Line(Self.shirt))], by: .atomic, mode: Self.mode)
+                },
+                meanwhile: {
+                    try await waitUntil("the sale has closed") {
+                        try await bystander.client.query("SELECT closes_at <= now() FROM reservation_item")[0, 0] == "t"
+                    }
+                })
+            guard case .short = answers[0]?.outcome else { throw ContractViolation("Not refused.") }
+            #expect(try await store.states(of: [Self.shirt]).map(\.held) == [0])
+        }
+    }
+
     @Test("The last step gives up if a hold has ended before the turn came")
     func deadline() async throws {
         try await withPatientShop { _, store, _ in

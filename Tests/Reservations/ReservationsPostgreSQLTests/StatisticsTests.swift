@@ -31,7 +31,7 @@ struct StatisticsTests {
     @Test(
         "An erasure samples a table again only if the id is really in its statistics",
         arguments: [
-            ("7", "a77f", []), ("7", "cart-7", ["request"]), ("b-7", "b-7/2", ["request"]),
+            ("7", "a77f", []), ("7", "cart7", ["request"]), ("bob", "bob1", ["request"]), ("b-7", "b-7/2", ["request"]),
             ("ann@example.com", "cartann@example.com", ["request"]), ("77", "a", ["ledger", "request", "reservation"]),
         ])
     func chance(holder: String, key: String, expected: [String]) async throws {

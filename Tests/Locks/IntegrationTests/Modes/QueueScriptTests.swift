@@ -171,6 +171,17 @@
             #expect(try server.execute(candidate.read).queue?.holders.map(\.fencingToken) == [7])
         }
 
+        @Test("A node that is out of memory stores no ticket with a token that it refuses")
+        func refusedTokenWithoutMemory() throws {
+            var caller = try QueueCaller()
+            caller.request.top = 7
+            // The first request creates the lanes.
+            for request in [caller.take, caller.leave] { try server.execute(request) }
+            try server.redis.command("CONFIG", "SET", "maxmemory", "1")
+            #expect(try server.execute(caller.take).failure != nil)
+            #expect(try server.redis.command("EXISTS", "x") == "0")
+        }
+
         @discardableResult
         private func grant(_ caller: QueueCaller) throws -> Int64 {
             let response = try server.execute(caller.take)

@@ -25,6 +25,7 @@ final class BatchQueries: Sendable {
             mode, lockTimeout: rule.lockTimeout, deferringColumns: claims.count > 1 ? 3 : nil)
         guard let rows else { return claims.map { _ in nil } }
         guard rows.count == claims.count else { throw .unexpectedResult }
+        record(members: claims.count, leftOut: claims.indices.count { rows[$0, 0] == "again" }, in: mode)
         var refusals = ShortageDecoder()
         return try claims.indices.map { (row) throws(StoreError) in
             switch rows[row, 0] {
@@ -65,6 +66,7 @@ final class BatchQueries: Sendable {
                 Statement.array(resolutions.map(\.holder)), Statement.array(resolutions.map(\.actor)),
             ] + BatchArrays.keys(resolutions.map(\.request)), mode, isUrgent: true,
             deferringColumns: resolutions.count > 1 ? 2 : nil)
+        record(members: resolutions.count, leftOut: resolutions.count - (rows?.count ?? 0), in: mode)
         var outcomes: [ResolutionOutcome?] = resolutions.map { _ in nil }
         for row in 0..<(rows?.count ?? 0) {
             let index = Int(clamping: try Answers.number(rows?[row, 0]) - 1)
@@ -112,6 +114,11 @@ final class BatchQueries: Sendable {
         }
     }
 
+    private func record(members: Int, leftOut: Int, in mode: BatchMode) {
+        guard mode != .wait else { return }
+        history.withLock { $0.record(members: members, leftOut: leftOut, at: .now) }
+    }
+
     /// Runs a batch that waits for its turn. That wait does not count against the pool's limit on row waits, because
     /// it is bounded, and batches must keep taking turns while other calls are blocked on rows.
     private func runInTurn(_ statement: Statement, limit: Duration, lockTimeout: Duration?, isUrgent: Bool)
@@ -123,7 +130,7 @@ final class BatchQueries: Sendable {
         let before: TurnHistory = history.withLock { $0 }
         let request: [String?] = [
             ClientConfiguration.milliseconds(wait), before.slowTransaction,
-            Statement.array(before.obstructedBuckets(at: .now)),
+            before.obstructedBuckets(at: .now).map { Statement.array($0) },
         ]
         let statements = [
             Statement("SELECT request_late_turn($1, $2, $3)", request), statement,

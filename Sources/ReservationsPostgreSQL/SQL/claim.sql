@@ -186,8 +186,8 @@ BEGIN
             outcomes[m] := 'again';
         END IF;
     END LOOP;
-    IF locks_last() AND array_position(outcomes, NULL) IS NOT NULL THEN
-        IF p_token IS NULL AND p_versions IS NULL THEN
+    IF has_late_turn() AND array_position(outcomes, NULL) IS NOT NULL THEN
+        IF locks_last() AND p_token IS NULL AND p_versions IS NULL THEN
             result := claim_before_turn(
                 ids, holders, p_ttls, p_totals, p_limits, p_firsts, p_lasts, p_kinds, p_items, p_quantities, lines.buckets,
                 lines.allowances, outcomes, answers);

@@ -86,6 +86,8 @@ BEGIN
         done := done || ended.members;
         answers := answers || ended.answers;
         members := ARRAY(SELECT m FROM unnest(members) m WHERE m <> ALL (done));
+    ELSIF has_late_turn() THEN
+        PERFORM take_turn();
     END IF;
     IF members <> '{}' THEN
         ended := end_holds(p_kind, p_ids, p_holders, p_actors, p_keys, false, members);

@@ -14,4 +14,14 @@ struct TurnHistoryTests {
         history.record(slowTransaction: "", obstacles: [], at: start + .milliseconds(600))
         #expect(history.obstructedBuckets(at: start + .milliseconds(millisecond)) == expected)
     }
+
+    @Test(
+        "All buckets are locked first for a second after a quarter of a batch was left out",
+        arguments: [(24, 0, false), (25, 999, true), (25, 1_000, false)])
+    func contention(leftOut: Int, millisecond: Int, locksAllFirst: Bool) {
+        let start = ContinuousClock.now
+        var history = TurnHistory()
+        history.record(members: 100, leftOut: leftOut, at: start)
+        #expect(history.obstructedBuckets(at: start + .milliseconds(millisecond)) == (locksAllFirst ? nil : []))
+    }
 }

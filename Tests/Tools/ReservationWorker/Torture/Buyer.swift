@@ -64,7 +64,9 @@ struct Buyer {
         desk = try LibraryDesk(store: inner, strategy: configuration.strategy)
         payer = try LatePayer(store: inner)
         racer = try CartRacer(store: inner)
-        sellOut = (inner as? PostgreSQLReservationStore).map(SellOut.init)
+        guard inner is PostgreSQLReservationStore else { return }
+        // With the same store, the other buyers' conflicts would make its batches lock first.
+        sellOut = SellOut(store: try PostgreSQLReservationStore(url: options["store"] ?? ""))
     }
 
     private static func store(at place: String) async throws -> any BatchingStore {

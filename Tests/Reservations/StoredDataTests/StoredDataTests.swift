@@ -36,7 +36,7 @@ struct StoredDataTests {
     /// A migration keeps these functions for calls that are still running.
     private static let retiredFunctions = """
         hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, batch_shortage, ledger_horizon,
-        supersede,
+        supersede, read_orders, snapshot_json,
         settle(uuid[], bigint[], bigint[], text, text)
         """
 

@@ -71,7 +71,9 @@ struct Contending {
                 try await increment { try await locks.acquire(client.names, wait: client.wait) }
             }
         case "fair": try await increment { try await NamedMode.fair.acquire(from: locks, for: client) }
-        case "in-turn":
+        case "plain-and-in-turn" where holds.isMultiple(of: NamedMode.allCases.count + 1):
+            try await increment { try await locks.acquire(client.names, wait: client.wait) }
+        case "in-turn", "plain-and-in-turn":
             let next = NamedMode.allCases[holds % NamedMode.allCases.count]
             try await increment { try await next.acquire(from: locks, for: client) }
         case "reader": try await read(locks)

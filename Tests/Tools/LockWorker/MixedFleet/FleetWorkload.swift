@@ -35,8 +35,8 @@ enum FleetWorkload: String, CaseIterable {
         case .batches: [Role(mode: "accompanied")]
         case .fair: [Role(mode: "fair"), Role(mode: "fair")]
         case .shared: [Role(mode: "reader"), Role(mode: "fair")]
-        case .prefixed where isReleased: ["in-turn", "plain"].map { Role(mode: $0, names: [Self.keyPrefix + "b"]) }
-        case .prefixed: [Role(mode: "in-turn"), Role()]
+        // Each version has its own queue here. Two processes could keep theirs filled, and shut the other version out.
+        case .prefixed: [Role(mode: "plain-and-in-turn", names: [isReleased ? Self.keyPrefix + "b" : "b"])]
         case .jobs: [Role(mode: "job")]
         }
     }

@@ -36,12 +36,12 @@ let package = Package(
         .trait(
             name: "ConfigurationSupport", description: "Reads the servers and settings through swift-configuration."),
     ],
-    // These bounds are those of the libraries. The tests need swift-log 1.7.0 and swift-distributed-tracing 1.3.0.
+    // These bounds are those of the libraries. The tests need swift-distributed-tracing 1.3.0.
     dependencies: [
         .package(url: "https://github.com/apple/swift-collections", from: "1.1.0"),
         .package(url: "https://github.com/apple/swift-configuration", from: "1.0.2", traits: []),
         .package(url: "https://github.com/apple/swift-distributed-tracing", from: "1.1.0"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.6.0"),
+        .package(url: "https://github.com/apple/swift-log", from: "1.11.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.5.0"),
         // A default trait would spare users of locks this download. But SwiftPM 6.3 then cannot resolve a graph in which
         // one package takes the default traits and another names some.

@@ -19,7 +19,7 @@ import Reactor
 /// lease for you. You end a lease from `acquire` with ``release()`` or ``detach()``.
 ///
 /// If you drop your last reference to a lease without releasing it, for example because your work throws, the client
-/// releases it in the background and logs that at the level `notice`. Calling `release()` after your work keeps the
+/// releases it in the background and logs a warning. Calling `release()` after your work keeps the
 /// lease alive until then.
 public struct Lease: Sendable {
     let handle: LeaseHandle

@@ -183,7 +183,7 @@ extension RedisLocks {
     /// The client renews the lease until you release it, or until ``Configuration/maximumHold`` if you have set that.
     ///
     /// If you drop your last reference to a lease without releasing it, for example because your work throws, the
-    /// client releases it in the background and logs that at the level `notice`. Calling `release()` after your work
+    /// client releases it in the background and logs a warning. Calling `release()` after your work
     /// keeps the lease alive until then.
     ///
     /// - Parameters:

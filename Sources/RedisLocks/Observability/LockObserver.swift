@@ -226,8 +226,8 @@ final class LockObserver: Sendable {
                 metadata: ["node": "\(node)", "by": "\(step.inSeconds)"])
         case .released(let names, let result, let held): tellRelease(names, result, held: held, logger, metrics)
         case .leaseAbandoned(let names):
-            // This is normal after a throw. But it is also the only sign of a lease that was dropped too early.
-            logger.notice(
+            // This is the only sign of a lease that was dropped while its work goes on.
+            logger.warning(
                 "A lease was dropped without release(), so the client releases it",
                 metadata: ["names": .array(names.map { .string($0) })])
         }

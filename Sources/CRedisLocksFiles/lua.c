@@ -24,6 +24,10 @@ redis_locks_file redis_locks_lua_extend = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/extend.lua"
     , 0};
 
+redis_locks_file redis_locks_lua_first_start = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/first_start.lua"
+    , 0};
+
 redis_locks_file redis_locks_lua_forget_run = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/forget_run.lua"
     , 0};

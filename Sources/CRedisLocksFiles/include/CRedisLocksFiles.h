@@ -12,6 +12,7 @@ extern redis_locks_file redis_locks_lua_acquire_batch;
 extern redis_locks_file redis_locks_lua_align;
 extern redis_locks_file redis_locks_lua_boot_record;
 extern redis_locks_file redis_locks_lua_extend;
+extern redis_locks_file redis_locks_lua_first_start;
 extern redis_locks_file redis_locks_lua_forget_run;
 extern redis_locks_file redis_locks_lua_occurrence;
 extern redis_locks_file redis_locks_lua_queue;

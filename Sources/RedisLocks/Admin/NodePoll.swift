@@ -10,6 +10,8 @@ struct NodePoll {
     }
 
     let client: LockClient
+    /// Whether the requests are also sent while the client's shutdown waits for its holders.
+    var asksWhileClosing: Bool = false
 
     /// Asks every reachable node, and returns a failure for each of the others. `limit` excludes the time to connect.
     func askReachable(
@@ -45,7 +47,7 @@ struct NodePoll {
         of asked: [Int], for names: [String] = [],
         _ question: @escaping @Sendable (NodeGroup, Int, @escaping (NodeResponse) -> Void) -> Void
     ) async throws(LockError) -> Answers {
-        let answers: Answers? = await client.engine.withNodes { nodes, done in
+        let answers: Answers? = await client.engine.withNodes(whileClosing: asksWhileClosing) { nodes, done in
             nodes.gather(from: asked, { question(nodes, $0, $1) }) {
                 done(Answers(labels: nodes.labels, responses: $0))
             }

@@ -10,6 +10,7 @@ struct RedisNodeAdmin {
 
     private static let readHolderScript = RedisScript(source: LockScripts.readHolder)
     private static let scanScript: RedisScript = RedisScript(source: LockScripts.scan)
+    private static let firstStartScript: RedisScript = RedisScript(source: LockScripts.firstStart)
     private static let forgetRunScript = RedisScript(source: LockScripts.forgetRun)
 
     private var facts: ServerFacts { node.server.facts }
@@ -108,6 +109,13 @@ struct RedisNodeAdmin {
         let key: String = Keyspace.accountKey(of: name)
         let write: RedisCommand? = account.map { RedisCommand("SET", key, $0.record, "PX", "\(retention)") }
         finish(with: write ?? RedisCommand("GET", key), isAsking: isAsking, decode: ScriptReply.account)
+    }
+
+    func firstStart(of name: LockName, atLatest time: Int64, keeping retention: Int64, isAsking: Bool) {
+        var call = RedisScriptCall(
+            Self.firstStartScript, keys: [Keyspace.firstStartKey(of: name)], arguments: ["\(time)", "\(retention)"])
+        call.isAsking = isAsking
+        node.run(call, deadline: deadline, decode: ScriptReply.firstStart) { response, _ in completion(response) }
     }
 
     func lastRun(of name: LockName, forgetting occurrence: Int64?, isAsking: Bool) {

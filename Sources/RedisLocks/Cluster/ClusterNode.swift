@@ -94,7 +94,7 @@ package final class ClusterNode: LockNode {
         case .raise(let name, _), .inspect(let name, _), .readQueue(let name, _), .look(let name), .breakLock(let name):
             send(request, for: name, deadline, completion)
         case .readHolder(let name, _), .readOwner(let name), .lastRun(let name, _), .lastAttempt(let name, _, _),
-            .account(let name, _, _):
+            .account(let name, _, _), .firstStart(let name, _, _):
             send(request, for: name, deadline, completion)
         case .ping, .checkReplicas, .checkDurability: broadcast(request, needsAll: false, deadline, completion)
         case .findTokens, .initialize, .scan: broadcast(request, needsAll: true, deadline, completion)

@@ -77,7 +77,8 @@ final class SlotRequest {
     /// and the key of a free name exists on neither server.
     private var mayFollowKeys: Bool {
         switch request {
-        case .extend, .release, .breakLock, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt, .account:
+        case .extend, .release, .breakLock, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt, .account,
+            .firstStart:
             true
         default: false
         }

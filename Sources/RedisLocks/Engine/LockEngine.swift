@@ -190,9 +190,12 @@ package actor LockEngine {
 
     // MARK: The nodes, for operators
 
-    /// Runs `ask`, which must call its callback exactly once. Returns `nil` if the client is closing.
-    func withNodes<Value: Sendable>(_ ask: @Sendable (NodeGroup, @escaping (Value) -> Void) -> Void) async -> Value? {
-        guard let nodes = open()?.context.nodes else { return nil }
+    /// Runs `ask`, which must call its callback exactly once. Returns `nil` if the client is closed, and by default also
+    /// while it is closing.
+    func withNodes<Value: Sendable>(
+        whileClosing: Bool = false, _ ask: @Sendable (NodeGroup, @escaping (Value) -> Void) -> Void
+    ) async -> Value? {
+        guard let nodes = (whileClosing ? open() ?? session : open())?.context.nodes else { return nil }
         return await withCheckedContinuation { continuation in ask(nodes) { continuation.resume(returning: $0) } }
     }
 

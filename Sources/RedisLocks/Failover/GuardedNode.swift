@@ -51,7 +51,7 @@ package final class GuardedNode: NodeDecorator {
         case .release(let names, _, _): release(request, of: names.count, isAsking, deadline, completion)
         case .lastRun(_, forgetting: .some): write(request, isAsking, deadline, completion)
         case .look, .readQueue, .readHolder, .readOwner, .lastRun, .lastAttempt, .scan, .breakLock, .findTokens,
-            .propose, .account, .reclaim, .checkDurability:
+            .propose, .account, .firstStart, .reclaim, .checkDurability:
             node.send(request, isAsking: isAsking, deadline: deadline, completion: completion)
         }
     }

@@ -50,6 +50,8 @@ struct JobRecords {
     let account: JobAccount?
     let lastRun: LockStatus.Run?
     let lastAttempt: RunAttempt?
+    /// The earliest start of the job's service. It is read only if it can decide about a run.
+    var firstStart: Int64?
 
     init(accounts: [JobAccount], runs: [LockStatus.Run], attempts: [RunAttempt]) {
         // Arithmetic on the time in a damaged key could overflow.

@@ -57,7 +57,8 @@ struct JobAuditor {
     /// Whether an occurrence has gone wrong, and none has succeeded since.
     private(set) var isFailing: Bool = false
     private let terms: JobTerms
-    private let started: Int64
+    /// When this process's service has started.
+    private(set) var started: Int64
     /// This process expects a run for each occurrence after this time.
     private var watched: Int64
     private var reportedRun: Int64?
@@ -83,6 +84,7 @@ struct JobAuditor {
         if now < lastRead {
             // The clock was set back, so what seemed to be over may still come.
             watched = min(watched, terms.firstOpen(at: now) - 1)
+            started = min(started, now)
             reportedGap = nil
             lastRead = now
             nextRead = now
@@ -99,9 +101,12 @@ struct JobAuditor {
         hold = Hold(time: since...end, holder: holder)
     }
 
-    /// Whether the job's previous schedule has had the run for this occurrence, before this process started.
+    /// Whether an occurrence from before this process's start needs no run. It does not if it is also before the job's
+    /// first start, or if the job's previous schedule has had that run.
     func isCovered(_ occurrence: Int64, by records: JobRecords) -> Bool {
-        occurrence < started && terms.isCoveredByOtherSchedule(occurrence, in: records)
+        guard occurrence < started else { return false }
+        if let firstStart = records.firstStart { return occurrence < firstStart }
+        return terms.isCoveredByOtherSchedule(occurrence, in: records)
     }
 
     func assess(_ records: JobRecords, at now: Int64, isLocked: Bool) -> JobAssessment {

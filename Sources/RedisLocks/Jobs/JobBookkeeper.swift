@@ -45,13 +45,18 @@ final class JobBookkeeper: Sendable {
     }
 
     /// Reports what has gone wrong before, and returns the account of a run that is about to start. The result is `nil` if
-    /// the previous schedule has had this run.
+    /// the occurrence needs no run.
     func openingAccount(of occurrence: Int64, under lease: Lease) async throws(LockError) -> JobAccount? {
         // The run has begun in time, even if its deadline has passed since.
         let start: Int64 = min(now, service.terms.deadline(of: occurrence) - 1)
         let records: JobRecords = try await review(at: start, under: lease).records
+        let isCovered: Bool = auditor.withLock { $0.isCovered(occurrence, by: records) }
+        if isCovered, let firstStart = records.firstStart {
+            reporter.skipped(occurrence, before: firstStart)
+            return nil
+        }
         if let account = records.account, service.terms.hasOtherSchedule(than: account) {
-            if auditor.withLock({ $0.isCovered(occurrence, by: records) }) {
+            if isCovered {
                 reporter.skipped(occurrence, coveredBy: account)
                 return nil
             }
@@ -110,7 +115,10 @@ final class JobBookkeeper: Sendable {
     private func review(at start: Int64, under lease: Lease?) async throws(LockError) -> (
         records: JobRecords, review: JobAuditor.Review
     ) {
-        let records: JobRecords = try await service.store.read()
+        var records: JobRecords = try await service.store.read()
+        if records.isEmpty, service.terms.beginsAtFirstStart {
+            records.firstStart = try await service.store.firstStart(atLatest: auditor.withLock { $0.started })
+        }
         let isLocked: Bool = lease?.isValid == true
         let settlement: JobAccount? = auditor.withLock { $0.assess(records, at: start, isLocked: isLocked).settlement }
         // Only a loss needs the server's clock.

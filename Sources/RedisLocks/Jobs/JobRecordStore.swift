@@ -1,7 +1,8 @@
 import Logging
 import Reactor
 
-/// The owner of a job's records on the nodes, which are its last run, its last attempt and its account.
+/// The owner of a job's records on the nodes, which are its last run, its last attempt, its account and its
+/// first start.
 final class JobRecordStore: Sendable {
     let client: LockClient
     let name: LockName
@@ -29,12 +30,19 @@ final class JobRecordStore: Sendable {
             attempts: answers[0].responses.compactMap(\.lastAttempt))
     }
 
+    /// Stores the time as the job's first start, unless the nodes have an earlier one, and returns the earliest.
+    func firstStart(atLatest time: Int64) async throws(LockError) -> Int64 {
+        let answers: NodePoll.Answers = try await ask([.firstStart(name, atLatest: time, keeping: retention)])[0]
+        if let outage = error(in: answers), outage.isTransient { throw outage }
+        return answers.responses.compactMap(\.firstStart).min() ?? time
+    }
+
     // MARK: The last run
 
     /// Also records the occurrence if it has a run id. It is due only if a majority says so and no node has it as done,
     /// because the others may have lost data.
-    func verdict(on occurrence: Occurrence) async throws(LockError) -> Occurrence.Verdict {
-        let answers: NodePoll.Answers = try await ask([.occurrence(occurrence)])[0]
+    func verdict(on occurrence: Occurrence, endsRun: Bool) async throws(LockError) -> Occurrence.Verdict {
+        let answers: NodePoll.Answers = try await ask([.occurrence(occurrence)], endsRun: endsRun)[0]
         if answers.responses.contains(.reply(.occurrence(.done))) { return .done }
         if client.quorum.isReached(by: answers.responses.count { $0 == .reply(.occurrence(.due)) }) { return .due }
         if let error = error(in: answers) { throw error }
@@ -76,23 +84,24 @@ final class JobRecordStore: Sendable {
 
     // MARK: The attempt and the account
 
-    /// Without a valid lease, a write could replace the attempt of the next holder.
+    /// Without the lock, a write could replace the attempt of the next holder.
     @discardableResult
     func write(_ attempt: RunAttempt, under lease: Lease, within limit: Duration? = nil) async -> LockError? {
         do {
-            try lease.checkValid()
+            if !lease.awaitsReleaseAtShutdown { try lease.checkValid() }
             let request: NodeRequest = .lastAttempt(name, writing: attempt, keeping: retention)
-            return error(in: try await ask([request], within: limit)[0])
+            return error(in: try await ask([request], within: limit, endsRun: true)[0])
         } catch {
             return error
         }
     }
 
-    /// Like an attempt, an account is written only under a valid lease. Only the first of several failures is logged.
+    /// Like an attempt, an account is written only under the lock. Only the first of several failures is logged.
     func write(_ account: JobAccount?, under lease: Lease, logsFailure: Bool = true) async {
-        guard var account, lease.isValid else { return }
+        guard var account, lease.isValid || lease.awaitsReleaseAtShutdown else { return }
         account.token = lease.fencingToken
-        let answers: [NodePoll.Answers]? = try? await ask([.account(name, writing: account, keeping: retention)])
+        let answers: [NodePoll.Answers]? = try? await ask(
+            [.account(name, writing: account, keeping: retention)], endsRun: true)
         guard logsFailure else { return }
         let failure: LockError? = answers?.first.flatMap(error)
         let isNews: Bool = hasLastAccountFailed.withLock { hasFailed in
@@ -136,12 +145,14 @@ final class JobRecordStore: Sendable {
             answers.responses, of: answers.labels, to: "keep the record of", name.string, under: client.prefix)
     }
 
-    private func ask(_ requests: [NodeRequest], within limit: Duration? = nil) async throws(LockError) -> [NodePoll
-        .Answers]
+    /// - Parameter endsRun: whether the requests may record how a run has ended, which a client does even while it shuts down.
+    private func ask(_ requests: [NodeRequest], within limit: Duration? = nil, endsRun: Bool = false)
+        async throws(LockError) -> [NodePoll.Answers]
     {
         let count: Int = client.quorum.size
         let places = Array(0..<requests.count * count)
-        let all: NodePoll.Answers = try await NodePoll(client: client).ask(of: places, for: [name.string]) {
+        let poll = NodePoll(client: client, asksWhileClosing: endsRun)
+        let all: NodePoll.Answers = try await poll.ask(of: places, for: [name.string]) {
             [client, times] nodes, place, answer in
             let deadline: Instant = client.now + (limit ?? nodes.timeout(at: place % count, times))
             nodes.send(requests[place / count], to: place % count, deadline: deadline, completion: answer)
@@ -149,5 +160,13 @@ final class JobRecordStore: Sendable {
         return requests.indices.map {
             NodePoll.Answers(labels: all.labels, responses: Array(all.responses[$0 * count..<($0 + 1) * count]))
         }
+    }
+}
+
+extension Lease {
+    /// Whether the client's shutdown has ended the lease, whose lock stays taken until the release or the deadline.
+    fileprivate var awaitsReleaseAtShutdown: Bool {
+        let now: Instant = handle.client.now
+        return state.status(at: now) == .lost(.shutdown) && now < state.deadline
     }
 }

@@ -90,6 +90,14 @@ struct JobReporter: Sendable {
             metadata: metadata(occurrence, after: account))
     }
 
+    func skipped(_ occurrence: Int64, before firstStart: Int64) {
+        var metadata: Logger.Metadata = Self.metadata(occurrence)
+        metadata["first_start"] = Self.text(firstStart)
+        logger.notice(
+            "A job's occurrence is skipped, because it is earlier than the job's first start that Redis knows of",
+            metadata: metadata)
+    }
+
     func scheduleChanged(from account: JobAccount, before occurrence: Int64) {
         logger.warning(
             """

@@ -119,13 +119,13 @@ final class JobRun {
         }
     }
 
-    nonisolated(nonsending) func verdict(recording: Bool, under lease: Lease) async throws(LockError)
-        -> Occurrence.Verdict
+    nonisolated(nonsending) func verdict(recording: Bool, endsRun: Bool = false, under lease: Lease)
+        async throws(LockError) -> Occurrence.Verdict
     {
         var occurrence: Occurrence = occurrence
         occurrence.runID = recording ? id : nil
         return try await retrying(under: lease) { [store, occurrence] () throws(LockError) in
-            try await store.verdict(on: occurrence)
+            try await store.verdict(on: occurrence, endsRun: endsRun)
         }
     }
 
@@ -222,7 +222,7 @@ final class JobRun {
 
     private nonisolated(nonsending) func recordOccurrence(under lease: Lease) async {
         do {
-            if try await verdict(recording: true, under: lease) == .tooEarly { throw leadError }
+            if try await verdict(recording: true, endsRun: true, under: lease) == .tooEarly { throw leadError }
         } catch {
             client.observer.serviceLogger.warning(
                 "A run was not recorded, and may be repeated. It has succeeded, but Redis must record that in the rest of its lease",

@@ -18,7 +18,8 @@ extension RedisLocks {
     ///
     /// Each scheduled time is an *occurrence*. Until its deadline, the service keeps trying through outages, and waits
     /// while another run holds the lock. An occurrence that has not started by then is skipped. Errors of `body` do not
-    /// end the service.
+    /// end the service. With ``RunGuarantee/atMostOnce``, a new job with a calendar schedule skips an occurrence from
+    /// before its first start.
     ///
     /// If an occurrence does not succeed, some process logs an error, at the latest when the next run starts. See
     /// `docs/locks/jobs.md#missed-runs`.

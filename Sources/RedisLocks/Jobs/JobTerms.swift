@@ -9,6 +9,9 @@ struct JobTerms: Sendable {
     let startingDeadline: Duration
     let guarantee: RunGuarantee
 
+    /// Whether a new job skips an occurrence from before its first start, which a crontab may have run.
+    var beginsAtFirstStart: Bool { guarantee == .atMostOnce && timetable.period == nil }
+
     func deadline(of occurrence: Int64) -> Int64 {
         min(occurrence + startingDeadline.milliseconds, timetable.instant(after: occurrence))
     }

@@ -29,6 +29,8 @@ package enum NodeRequest: Sendable, Equatable {
     indirect case lastAttempt(LockName, writing: RunAttempt?, keeping: Int64 = 0)
     /// Reads the account of a scheduled job, or replaces it for that many ms.
     indirect case account(LockName, writing: JobAccount?, keeping: Int64)
+    /// Reads the first start of a scheduled job, after lowering it to this time for that many ms.
+    indirect case firstStart(LockName, atLatest: Int64, keeping: Int64)
     /// Finds the keys that begin with this text, and could be the names of locks.
     case scan(prefix: String)
     /// Deletes a lock, whoever holds it. Its fencing tokens are kept.

@@ -10,6 +10,7 @@ package enum NodeResponse: Sendable, Equatable {
     var ownerHash: Int? { if case .reply(.owner(let owner, _)) = self { owner.hashValue } else { nil } }
     var lastRun: LockStatus.Run? { if case .reply(.lastRun(let run)) = self { run } else { nil } }
     var lastAttempt: RunAttempt? { if case .reply(.lastAttempt(let attempt)) = self { attempt } else { nil } }
+    var firstStart: Int64? { if case .reply(.firstStart(let time)) = self { time } else { nil } }
     var account: JobAccount? { if case .reply(.account(let account)) = self { account } else { nil } }
     var durability: Bool? { if case .reply(.durability(let isDurable)) = self { isDurable } else { nil } }
     var scan: KeyScan? { if case .reply(.scanned(let scan)) = self { scan } else { nil } }
@@ -68,6 +69,7 @@ package enum NodeReply: Sendable, Equatable {
     indirect case lastAttempt(RunAttempt?)
     /// `nil` if none is recorded, and in reply to a write.
     indirect case account(JobAccount?)
+    case firstStart(Int64)
     indirect case scanned(KeyScan)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free

@@ -143,6 +143,8 @@ final class RedisLockNode: MasterNode {
         case .readOwner(let name): admin.readOwner(of: name, isAsking: isAsking)
         case .lastAttempt(let name, let attempt, let retention):
             admin.lastAttempt(of: name, writing: attempt, keeping: retention, isAsking: isAsking)
+        case .firstStart(let name, let time, let retention):
+            admin.firstStart(of: name, atLatest: time, keeping: retention, isAsking: isAsking)
         case .account(let name, let account, let retention):
             admin.account(of: name, writing: account, keeping: retention, isAsking: isAsking)
         case .lastRun(let name, let occurrence): admin.lastRun(of: name, forgetting: occurrence, isAsking: isAsking)

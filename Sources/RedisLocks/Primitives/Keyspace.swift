@@ -115,6 +115,9 @@ package final class Keyspace: Sendable, Equatable {
     /// What has become of a scheduled job's latest occurrence.
     package static func accountKey(of name: LockName) -> String { key("account", of: name) }
 
+    /// The earliest start of a scheduled job's service.
+    package static func firstStartKey(of name: LockName) -> String { key("start", of: name) }
+
     /// The keys that a lock without a prefix may use, as ACL patterns.
     static func patterns(of name: LockName) -> [String] {
         [name.key, fenceKey(of: name), key("*", of: name), key("*", under: .empty), unprefixed.bootKey]

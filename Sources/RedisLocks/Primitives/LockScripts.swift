@@ -19,6 +19,7 @@ package enum LockScripts {
     static let readQueue = String(cString: redis_locks_lua_read_queue)
     static let occurrence = String(cString: redis_locks_lua_occurrence)
     static let readHolder = String(cString: redis_locks_lua_read_holder)
+    static let firstStart: String = String(cString: redis_locks_lua_first_start)
     static let forgetRun = String(cString: redis_locks_lua_forget_run)
     static let align = String(cString: redis_locks_lua_align)
     static let term = String(cString: redis_locks_lua_term)

@@ -58,6 +58,8 @@ enum ScriptReply {
         if case .bulk(let record) = value { .account(JobAccount(record: record)) } else { .account(nil) }
     }
 
+    static func firstStart(_ value: RedisValue) -> NodeReply? { value.integer.map(NodeReply.firstStart) }
+
     static func queue(_ value: RedisValue) -> NodeReply? {
         guard let fields = value.array, fields.count == 3, let waiting = fields[0].integer,
             let admitted = fields[1].integer, let holders = fields[2].array

@@ -4,6 +4,7 @@ package struct RememberedJob: Sendable, Equatable {
     /// The text that OCCURRENCE or FORGET RUN has stored.
     package var run: String?
     package var attempt: RunAttempt?
+    package var firstStart: Int64?
     /// How long the server keeps them, in ms.
     package var retention: Int64 = Occurrence.retention(period: 0)
 }
@@ -38,6 +39,11 @@ struct JobMemory {
         case (.lastAttempt(let name, let written, let retention), .lastAttempt(let read)):
             update(name) {
                 $0.attempt = written ?? read
+                $0.retention = max($0.retention, retention)
+            }
+        case (.firstStart(let name, _, let retention), .firstStart(let time)):
+            update(name) {
+                $0.firstStart = time
                 $0.retention = max($0.retention, retention)
             }
         default: break

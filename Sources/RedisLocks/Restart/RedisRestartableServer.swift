@@ -60,9 +60,14 @@ final class RedisRestartableServer: RestartableServer, WatchedPrimary {
     }
 
     func restore(_ job: RememberedJob, deadline: Instant, completion: @escaping (NodeFailure?) -> Void) {
-        let call = RedisScriptCall(
-            Self.restoreScript, keys: [Keyspace.occurrenceKey(of: job.name), Keyspace.attemptKey(of: job.name)],
-            arguments: [job.run ?? "", job.attempt?.record ?? "", "\(job.retention)"])
+        var keys: [String] = [Keyspace.occurrenceKey(of: job.name), Keyspace.attemptKey(of: job.name)]
+        var arguments: [String] = [job.run ?? "", job.attempt?.record ?? "", "\(job.retention)"]
+        // A user who lacks the permission for this key can still write back the others.
+        if let firstStart = job.firstStart {
+            keys.append(Keyspace.firstStartKey(of: job.name))
+            arguments.append("\(firstStart)")
+        }
+        let call = RedisScriptCall(Self.restoreScript, keys: keys, arguments: arguments)
         node.connection.evaluate(call, deadline: deadline) { [self] result in
             if case .failure(let failure) = reply(result) { completion(failure) } else { completion(nil) }
         }

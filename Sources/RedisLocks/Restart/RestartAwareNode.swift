@@ -63,7 +63,7 @@ package final class RestartAwareNode: NodeDecorator {
         case .initialize: initialize(request, deadline: deadline, completion)
         // An acquire without names only starts the quarantine.
         case .acquire, .release, .raise, .propose, .align, .look, .readQueue, .readHolder, .readOwner, .account, .scan,
-            .breakLock, .findTokens, .checkReplicas, .checkDurability, .occurrence, .lastRun, .lastAttempt:
+            .breakLock, .findTokens, .checkReplicas, .checkDurability, .occurrence, .lastRun, .lastAttempt, .firstStart:
             node.send(request, deadline: deadline, completion: completion)
         }
     }

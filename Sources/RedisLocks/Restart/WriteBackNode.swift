@@ -47,7 +47,7 @@ package final class WriteBackNode: NodeDecorator {
     package func send(_ request: NodeRequest, isAsking: Bool, deadline: Instant, completion: @escaping Completion) {
         switch request {
         case .ping where hasJobs: ping(by: deadline, completion, check: check(until: deadline))
-        case .occurrence, .lastRun, .lastAttempt:
+        case .occurrence, .lastRun, .lastAttempt, .firstStart:
             let send: () -> Void = { self.send(forJob: request, isAsking: isAsking, deadline: deadline, completion) }
             noticeHandshake()
             // A plain URL may lead to a Cluster if the user has chosen a failover guard.

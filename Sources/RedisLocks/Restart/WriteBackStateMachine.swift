@@ -111,6 +111,7 @@ extension NodeRequest {
         case .occurrence(let occurrence): occurrence.runID != nil
         case .lastRun(_, let forgotten): forgotten != nil
         case .lastAttempt(_, let written, _): written != nil
+        case .firstStart: true
         default: false
         }
     }

@@ -84,7 +84,8 @@ extension NodeRequest {
         case .extend: .extend
         case .reclaim(let request): request.ttl > 0 ? .extend : .release
         case .release: .release
-        case .inspect, .look, .readQueue, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt, .account, .scan:
+        case .inspect, .look, .readQueue, .occurrence, .readHolder, .readOwner, .lastRun, .lastAttempt, .account,
+            .firstStart, .scan:
             .inspect
         case .breakLock: .breakLock
         case .findTokens, .initialize: .initialize
@@ -134,7 +135,7 @@ extension NodeRequest {
         case .reclaim(let request): request.names
         case .extend(let names, _, _, _), .release(let names, _, _), .propose(_, let names): names
         case .inspect(let name, _), .look(let name), .breakLock(let name), .raise(let name, _): [name]
-        case .readOwner(let name), .account(let name, _, _): [name]
+        case .readOwner(let name), .account(let name, _, _), .firstStart(let name, _, _): [name]
         case .readQueue(let name, _), .readHolder(let name, _), .lastRun(let name, _), .lastAttempt(let name, _, _):
             [name]
         case .occurrence(let occurrence): [occurrence.name]

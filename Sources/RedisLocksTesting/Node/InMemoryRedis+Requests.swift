@@ -50,6 +50,8 @@ extension InMemoryRedis {
             .reply(.lastRun(try lastRun(of: name, forgetting: occurrence, at: now)))
         case .lastAttempt(let name, let attempt, let retention):
             .reply(.lastAttempt(try lastAttempt(of: name, writing: attempt, keeping: retention, at: now)))
+        case .firstStart(let name, let time, let retention):
+            .reply(.firstStart(try firstStart(of: name, atLatest: time, keeping: retention, at: now)))
         case .account(let name, let account, let retention):
             .reply(.account(try self.account(of: name, writing: account, keeping: retention, at: now)))
         case .scan(let prefix):

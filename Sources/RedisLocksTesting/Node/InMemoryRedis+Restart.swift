@@ -91,5 +91,8 @@ extension InMemoryRedis {
         if let attempt = job.attempt, isLaterAttempt {
             set(attemptKey, Array(attempt.record.utf8), expiringIn: job.retention, at: now)
         }
+        if let time = job.firstStart {
+            _ = try? firstStart(of: job.name, atLatest: time, keeping: job.retention, at: now)
+        }
     }
 }

@@ -111,6 +111,17 @@ extension InMemoryRedis {
         return nil
     }
 
+    /// FIRST START.
+    mutating func firstStart(of name: LockName, atLatest time: Int64, keeping retention: Int64, at now: WallTime)
+        throws(ScriptError) -> Int64
+    {
+        let key: [UInt8] = Array(Keyspace.firstStartKey(of: name).utf8)
+        let kept: Int64? = Int64(String(decoding: try get(key, at: now) ?? [], as: UTF8.self))
+        if let kept, kept <= time { return kept }
+        set(key, Array("\(time)".utf8), expiringIn: retention, at: now)
+        return time
+    }
+
     /// FORGET RUN. If `occurrence` is `nil`, the record is only read.
     mutating func lastRun(of name: LockName, forgetting occurrence: Int64?, at now: WallTime) throws(ScriptError)
         -> LockStatus.Run?

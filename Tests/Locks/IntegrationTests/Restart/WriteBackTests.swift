@@ -37,6 +37,27 @@ struct WriteBackTests {
         }
     }
 
+    @Test("A new job keeps its earliest start, and writes it back over a later one")
+    func firstStart() async throws {
+        try await RedisTestServer.with { server in
+            let (key, later) = ("shop:redis-locks:{shop:job}:start:fence", "999999999999999")
+            try server.command("SET", key, later, "EX", "3600")
+            try server.command("SAVE")
+            try await RedisLocks.with(.node(server.url), configuration: .under("shop:")) { locks in
+                let schedule = RedisLocks.JobSchedule.cron("0 0 29 2 *", in: "UTC")
+                async let _ = locks.jobService("job", schedule: schedule, startingDeadline: .seconds(1)) { _, _ in }
+                    .run()
+                try await waitUntil("the start is stored") { try server.command("GET", key) != later }
+                let start = try server.command("GET", key)
+                #expect(try Int64(server.command("TTL", key)) ?? 0 > 366 * 86_400)
+                // The client has read the earlier response once it has this one.
+                _ = try await locks.status(of: "job")
+                try server.restart()
+                try await waitUntil("the start is written back") { try server.command("GET", key) == start }
+            }
+        }
+    }
+
     @Test("A lasting unknown error stops neither locks nor jobs, is logged once, and the write-back is tried again")
     func unknownError() async throws {
         let log = InMemoryLogHandler()

@@ -128,4 +128,46 @@ struct JobDefaultsTests {
             #expect(error?.code == .cancelled && test.started.isEmpty)
         }
     }
+
+    @Test(
+        "A run that is cancelled together with its client is recorded as failed",
+        arguments: [RunGuarantee.atMostOnce, .untilDone], [1, 3])
+    func cancelledWithClient(guarantee: RunGuarantee, nodes: Int) async throws {
+        try await ServiceBed.with(nodes: nodes) { bed, test in
+            let old = try ServiceProcess(test) {
+                let job = try $0.jobService("job", schedule: .every(.seconds(3600)), guarantee: guarantee) { _, _ in
+                    // The client's shutdown is sure to begin while this body cleans up.
+                    try? await test.work(for: 100)
+                    try await Task(executorPreference: bed.executor) { try await test.work(for: 1) }.value
+                    throw CancellationError()
+                }
+                return [$0, job]
+            }
+            await bed.advance(by: .seconds(1))
+            old.task.cancel()
+            await bed.advance(by: .seconds(10))
+            #expect(try await bed.locks.status(of: "job").lastAttempt?.result == .failed)
+            let new = try ServiceProcess(test) {
+                [
+                    try $0.jobService("job", schedule: .every(.seconds(3600)), guarantee: guarantee) { _, time in
+                        test.note(time)
+                    }
+                ]
+            }
+            await bed.advance(by: .seconds(60))
+            #expect(test.errors.count == 1 && test.logged("may have succeeded") == 0, "\(test.errors)")
+            #expect(
+                new.failing == (guarantee == .atMostOnce ? 1 : 0)
+                    && test.started == (guarantee == .atMostOnce ? [] : [0]))
+        }
+    }
+
+    @Test("A dropped lease is a warning")
+    func droppedLease() async throws {
+        try await ServiceBed.with { bed, test in
+            _ = try await bed.locks.acquire("job")
+            await test.waitUntilLogged("dropped without release()")
+            #expect(test.warnings.count == 1)
+        }
+    }
 }

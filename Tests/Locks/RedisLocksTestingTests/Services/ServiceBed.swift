@@ -75,6 +75,7 @@ final class ServiceBed: Sendable {
     /// The client logs its background events in a task that the test bed does not wait for.
     func waitUntilLogged(_ words: String) async { await changes.wait { self.logged(words) > 0 } }
 
+    var warnings: [InMemoryLogHandler.Entry] { log.entries.filter { $0.level == .warning } }
     var errors: [InMemoryLogHandler.Entry] { log.entries.filter { $0.level == .error } }
 
     /// The occurrences that the log has given up, in minutes since the test bed's start. Their schedule must be regular.

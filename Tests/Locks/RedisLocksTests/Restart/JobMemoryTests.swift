@@ -58,6 +58,10 @@ struct JobMemoryTests {
             testDescription: "The longest retention counts",
             exchanges: [asking(.due, runID: nil, period: year), recorded],
             job: RememberedJob(name: name, run: "5 run", retention: Occurrence.retention(period: year))),
+        Row(
+            testDescription: "The first start that the server has is remembered",
+            exchanges: [(.firstStart(name, atLatest: 9, keeping: 0), .firstStart(3))],
+            job: RememberedJob(name: name, firstStart: 3)),
         Row(testDescription: "Other requests are ignored", exchanges: [(.look(name), .free)], job: nil),
     ]
 

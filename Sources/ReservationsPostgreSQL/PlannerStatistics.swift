@@ -6,7 +6,8 @@ struct PlannerStatistics {
     let timeout: Duration
 
     /// An application may also build its keys from the id. A short number counts there only if it is not part of a
-    /// longer one, because random keys contain it by chance.
+    /// longer one, because random keys contain it by chance. Under forced row-level security, `pg_stats` hides a
+    /// table even from its owner, so that table always counts.
     private static let tablesWithSample: String = """
         SELECT DISTINCT s.tablename
         FROM (VALUES ('reservation', 'holder'), ('ledger', 'actor'), ('request', 'caller'), ('request', 'key')) c(name, attribute),
@@ -16,6 +17,7 @@ struct PlannerStatistics {
             ) s, unnest(s.most_common_vals::text::text[] || s.histogram_bounds::text::text[]) v
         WHERE v = $1 OR c.attribute = 'key' AND strpos(v, $1) > 0 AND (
             length($1) >= 5 OR $1 ~ '[^0-9A-Fa-f-]' OR strpos(\(numbers(in: "v")), \(numbers(in: "$1"))) > 0)
+        UNION SELECT name FROM unnest('{reservation,ledger,request}'::name[]) name WHERE row_security_active(name::text)
         """
 
     /// Puts spaces around the hexadecimal numbers in a text.
@@ -23,7 +25,7 @@ struct PlannerStatistics {
         "' ' || regexp_replace(\(text), '[^0-9A-Fa-f]', ' ', 'g') || ' '"
     }
 
-    /// Samples each table again whose statistics have the id of an erased holder.
+    /// Samples each table again whose statistics may have the id of an erased holder.
     func remove(_ holder: String, replacedBy pseudonym: String) async throws(StoreError) {
         do {
             for table in try await store.read(Self.tablesWithSample, [holder]).map({ $0[0] ?? "" }) {

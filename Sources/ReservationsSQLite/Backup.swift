@@ -21,8 +21,7 @@ enum Backup {
         defer { for end in ["", "-wal", "-shm", "-journal"] { try? files.removeItem(atPath: partial + end) } }
         let copy = try DatabaseQueue(path: partial)
         // Those who may not read the store may not read its copy.
-        let permissions = try files.attributesOfItem(atPath: source.path)[.posixPermissions] ?? 0o600
-        try files.setAttributes([.posixPermissions: permissions], ofItemAtPath: partial)
+        try files.setAttributes([.posixPermissions: mode(of: source.path)], ofItemAtPath: partial)
         try source.backup(to: copy)
         // Without WAL mode, the copy is a single file that can be opened in a read-only folder.
         try copy.writeWithoutTransaction { try $0.execute(sql: "PRAGMA journal_mode = DELETE") }
@@ -44,7 +43,12 @@ enum Backup {
     static func restore(_ path: String, from backup: String) throws -> String? {
         let source = try checked(backup)
         do {
+            let isNew: Bool = !FileManager.default.fileExists(atPath: path)
             let target = try DatabaseQueue(path: path)
+            // A backup may be read-only, but a store must not be.
+            if isNew {
+                try FileManager.default.setAttributes([.posixPermissions: mode(of: backup) | 0o600], ofItemAtPath: path)
+            }
             // Take and keep an exclusive lock on the file. This fails while any process has the store open.
             try target.writeWithoutTransaction {
                 try $0.execute(sql: "PRAGMA locking_mode = EXCLUSIVE; BEGIN IMMEDIATE; COMMIT")
@@ -63,6 +67,12 @@ enum Backup {
                 "\(path) is too damaged to be written to: move it away with its -wal and -shm files, and restore again."
             )
         }
+    }
+
+    /// A symbolic link has a mode of its own, which is 777.
+    private static func mode(of path: String) -> mode_t {
+        var status = stat()
+        return stat(path, &status) == 0 ? status.st_mode & 0o777 : 0o600
     }
 
     private static func unusedName(beside path: String) -> String {

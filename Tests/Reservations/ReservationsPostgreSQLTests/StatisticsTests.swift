@@ -1,6 +1,7 @@
 import PostgreSQLSupport
 import ReservationStoreConformance
 import Reservations
+import TestSupport
 import Testing
 
 @testable import ReservationsPostgreSQL
@@ -50,6 +51,37 @@ struct StatisticsTests {
             let before = try await samples()
             try await shop.service.eraseHolder(holder)
             #expect(try await samples().filter { !before.contains($0) }.map { $0[0] } == expected)
+        }
+    }
+
+    @Test("An erased buyer is in no sample, although forced row-level security hides the samples from the owner")
+    func forcedRowSecurity() async throws {
+        let (admin, role) = (try await PostgreSQLTestCluster.shared.value, freshSchema())
+        try await withPatientShop { shop, store, _ in
+            let shirt = try await shop.stock("shirt", 9)
+            for key in ["1", "2"] { try await shop.buy(Line(shirt), by: "ann@example.com", key: key) }
+            let schema = try #require(try await store.client.query("SELECT current_schema()")[0, 0])
+            let setUp = """
+                DO $$ DECLARE t text; BEGIN
+                    CREATE ROLE \(role) LOGIN;
+                    GRANT USAGE ON SCHEMA \(schema) TO \(role);
+                    FOR t IN SELECT tablename FROM pg_tables WHERE schemaname = current_schema() LOOP
+                        EXECUTE format('ALTER TABLE %I OWNER TO \(role), ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY', t);
+                        EXECUTE format('CREATE POLICY p ON %I FOR ALL USING (true)', t);
+                    END LOOP;
+                    ANALYZE reservation, ledger, request;
+                END $$
+                """
+            _ = try await store.client.query(setUp)
+            let samples =
+                "SELECT 1 FROM pg_stats s WHERE schemaname = current_schema() AND s::text LIKE '%ann@example.com%'"
+            try #require(try await store.read(samples, []).count == 3)
+            let owner = try PostgreSQLReservationStore(url: admin.url(user: role), configuration: store.configuration)
+            await #expect(throws: Never.self) {
+                try await ReservationService(store: owner).eraseHolder("ann@example.com")
+            }
+            await owner.close()
+            #expect(try await store.read(samples, []).count == 0)
         }
     }
 }

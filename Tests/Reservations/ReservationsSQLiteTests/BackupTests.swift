@@ -146,4 +146,20 @@ struct BackupTests {
         let refusal = Result { try SQLiteVersion.check(text) }
         #expect("\(refusal)".contains("SQLite \(text)") == ["3.9.2", "3.36.0"].contains(text))
     }
+
+    @Test("Copies have the mode of the file itself, also behind a symbolic link", arguments: [0o600, 0o640])
+    func modes(mode: Int) async throws {
+        try await withTemporaryDirectory { folder in
+            let (files, link, backup) = (FileManager.default, "\(folder)/link.db", "\(folder)/backup.db")
+            try await withOpen("\(folder)/shop.db") { try await sell(0..<1, in: $0) }
+            try files.setAttributes([.posixPermissions: mode], ofItemAtPath: "\(folder)/shop.db")
+            try files.createSymbolicLink(atPath: link, withDestinationPath: "shop.db")
+            try await withOpen(link) { try await $0.backup(to: backup) }
+            let kept = try #require(try await SQLiteReservationStore.restore(link, from: backup))
+            _ = try await SQLiteReservationStore.restore("\(folder)/new.db", from: backup)
+            for path in [backup, kept, "\(folder)/new.db"] {
+                #expect(try files.attributesOfItem(atPath: path)[.posixPermissions] as? Int == mode, "\(path)")
+            }
+        }
+    }
 }

@@ -54,12 +54,16 @@ int cspawn_read_process(pid_t pid, struct cspawn_process *process) {
     text[count] = 0;
     // The program's name may contain anything, parentheses and spaces too; nothing after it does.
     const char *rest = strrchr(text, ')');
-    unsigned long long started;
-    int parent;
+    unsigned long long started, ignored;
+    int parent, threads;
     char state;
-    const char *fields = ") %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %*d %*d %llu";
-    if (rest == NULL || sscanf(rest, fields, &state, &parent, &started) != 3) return 0;
-    *process = (struct cspawn_process){ .pid = pid, .parent = parent, .started = started, .has_ended = state == 'Z' };
+    const char *fields = ") %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %d %*d %llu"
+                         " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %llu";
+    if (rest == NULL || sscanf(rest, fields, &state, &parent, &threads, &started, &ignored) != 5) return 0;
+    *process = (struct cspawn_process){ .pid = pid, .parent = parent, .started = started };
+    // The state is that of the first thread, and the others may work on without it.
+    process->has_ended = state == 'Z' && threads <= 1;
+    process->ignores_hangup = (ignored >> (SIGHUP - 1)) & 1;
     return 1;
 }
 
@@ -108,6 +112,11 @@ int cspawn_kill(pid_t pid, uint64_t started, int signal) {
 #else
 
 void cspawn_adopt_orphans(void) {}
+
+int cspawn_read_process(pid_t pid, struct cspawn_process *process) {
+    (void)pid, (void)process;
+    return 0;
+}
 
 size_t cspawn_processes(struct cspawn_process **all) {
     *all = NULL;

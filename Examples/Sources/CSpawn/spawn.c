@@ -52,8 +52,8 @@ static void restore_signals(void) {
 /// Between fork and exec: async-signal-safe calls only.
 static void become_command(char *const argv[], char *const envp[], int64_t latest, pid_t parent, int report) {
 #ifdef __linux__
-    (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-    // The parent may have died before the line above.
+    cspawn_aim_tripwire(getpid());
+    // There is no point in starting if the parent has died since the fork.
     if (getppid() != parent) _exit(128 + SIGTERM);
 #else
     (void)parent;

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -117,13 +116,12 @@ static void ask_to_end(struct member *member) {
     (void)send_to(member, SIGCONT);
 }
 
-/// The kernel has sent SIGTERM to the command, unless that has changed its user or group.
-static void ask_command_to_end(struct member *command) {
-    char path[32];
-    (void)snprintf(path, sizeof path, "/proc/%d", command->process.pid);
-    struct stat owner;
-    command->is_asked = stat(path, &owner) != 0 || (owner.st_uid == geteuid() && owner.st_gid == getegid());
-    ask_to_end(command);
+/// The scan comes first, because the command's end would hide children that have lost the mark.
+static void ask_command_to_end(struct family *family, pid_t pid) {
+    (void)refresh(family, 0);
+    struct member *command = find_member(family, pid);
+    if (command != NULL) ask_to_end(command);
+    cspawn_aim_tripwire(0);
 }
 
 static void pause_for(int64_t nanoseconds) {
@@ -148,12 +146,12 @@ static int is_anything_left(struct family *family) {
 static void end_family(struct family *family, struct orders orders, int64_t grace) {
     const int64_t start = cspawn_now();
     const int64_t end = start + grace < orders.latest_kill ? start + grace : orders.latest_kill;
+    ask_command_to_end(family, (pid_t)orders.command);
     int was_running = 1, was_early = 1;
     for (int64_t now = start; now < end; now = cspawn_now()) {
         if (!is_anything_left(family)) return;
         struct member *command = find_member(family, (pid_t)orders.command);
         const int is_early = now < start + (end - start) / 2;
-        if (command != NULL && now == start) ask_command_to_end(command);
         const int asks_all = (was_running && command == NULL) || (was_early && !is_early);
         for (size_t index = 0; index < family->count && asks_all; index++) ask_to_end(family->members + index);
         was_running = command != NULL;
@@ -177,7 +175,7 @@ static void leave_parent(int pipe, char **arguments) {
     if (folder == NULL) _exit(1);
     for (struct dirent *entry = readdir(folder); entry != NULL; entry = readdir(folder)) {
         int file = atoi(entry->d_name);
-        if (file != pipe && file != dirfd(folder)) (void)close(file);
+        if (file != pipe && file != dirfd(folder) && !cspawn_is_tripwire(file)) (void)close(file);
     }
     (void)closedir(folder);
 }
@@ -212,6 +210,8 @@ static void become_watchdog(int pipe, uint64_t mark, int64_t grace, char **argum
 }
 
 int cspawn_start_watchdog(int64_t grace, char **arguments, struct cspawn_watchdog *watchdog) {
+    const int failure = cspawn_open_tripwire();
+    if (failure != 0) return failure;
     // The kernel kills all processes of a container together with its first one.
     if (getpid() == 1 || !cspawn_has_proc()) return ENOTSUP;
     int ends[2];

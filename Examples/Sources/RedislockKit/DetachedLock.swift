@@ -57,12 +57,12 @@ package struct DetachedLock: Sendable {
             budget = max(end - .now, .zero)
         }
         configuration.holderName = holderName ?? ThisProcess.holderName
-        configuration.wait = .upTo(budget)
+        configuration.wait = .lasting(budget)
         configuration.waitsOutPauses = wait == nil
         configuration.onPause = BackgroundLog.warn(ofPause:)
         return await shot.withLocks(configuration) { locks in
             if let handle {
-                return try await detach(locks.acquire(key, resuming: handle, wait: .upTo(budget)), from: locks)
+                return try await detach(locks.acquire(key, resuming: handle, wait: .lasting(budget)), from: locks)
             }
             await EnclosingLocks(keyPrefix: shot.nodes.keyPrefix).warnOfDeadlock(on: key, share: .whole, asking: locks)
             return try await detach(locks.acquire(key), from: locks)
@@ -101,7 +101,7 @@ package struct DetachedLock: Sendable {
         var configuration: RedisLocks.Configuration = shot.nodes.configuration(ttl: ttl)
         configuration.recordsTerms = false
         return await shot.withLocks(configuration) { locks in
-            try await locks.release(key, handle: handle, wait: .upTo(wait))
+            try await locks.release(key, handle: handle, wait: .lasting(wait))
             return (.success, nil)
         }
     }

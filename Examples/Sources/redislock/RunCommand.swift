@@ -64,12 +64,14 @@ struct RunCommand: Operation {
               127  The command was not found.
               If signal n terminates the command, or arrives before the command starts,
               redislock terminates with the same signal, which a shell reports as 128+n.
-              Ctrl-C therefore also stops a script that calls redislock. With --until-done,
-              the status is 128+n even if the command exits with 0 after that signal.
+              Ctrl-C therefore also stops a script that calls redislock. With --once-per
+              or --occurrence, the run counts as failed and the status is 128+n, even if
+              the command exits with 0 after INT, TERM, HUP or QUIT.
 
             SIGNALS
               redislock forwards INT, TERM, HUP, QUIT, USR1 and USR2 to the command, and
               waits for the command to exit. Ctrl-C reaches the command only once.
+              On Linux, a HUP that the command ignores, as under nohup, has no effect.
 
               timeout and systemd signal both redislock and the command, so the command
               gets their signal twice. To avoid that, use timeout --foreground, or set
@@ -86,7 +88,8 @@ struct RunCommand: Operation {
               If the command is killed, or exits after INT, TERM, HUP or QUIT, its
               remaining child processes are terminated in the same way before the lock is
               released. Processes that received Ctrl-C, and any that they start in order to
-              clean up, have half of --grace to exit before they get TERM.
+              clean up, have half of --grace to exit before they get TERM. redislock
+              reports on stderr how many child processes it has terminated.
 
               If the command exits by itself, the lock is released. Any process that it
               leaves running, such as a daemon, continues without the lock.
@@ -152,10 +155,10 @@ struct RunCommand: Operation {
             How long to wait for the lock, or for Redis to respond. By default, redislock waits for 30s, and \
             longer if the servers pause after a failover or a restart. Under the failover guard, the default also \
             outlasts --ttl plus --grace, so that the lock of a killed run expires in time. With 0s, redislock \
-            tries once, and waits up to two seconds for an unreachable Redis.
+            tries once, and waits up to two seconds for an unreachable Redis. To wait without a limit, write forever.
             """, valueName: "duration"
         ),
-        transform: duration
+        transform: waitLimit
     )
     var patience: Duration?
 
@@ -243,9 +246,6 @@ struct RunCommand: Operation {
     var command: [String] = []
 
     func validate() throws {
-        guard patience ?? .zero <= .seconds(365 * 86_400) else {
-            throw ValidationError("--wait must be at most a year (8760h)")
-        }
         guard !quiet || !log.verbose else { throw ValidationError("--quiet and --verbose cannot be combined") }
         guard !triesOnce || patience == nil else { throw ValidationError("-n and --wait cannot be combined") }
         guard mode.metadata == nil || maximumHold == nil else {

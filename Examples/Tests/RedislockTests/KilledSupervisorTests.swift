@@ -34,6 +34,36 @@
             #expect(try await output(of: script, worker: worker, grace: grace) == "told")
         }
 
+        /// Prints a line for each TERM, and works on until it is killed.
+        private static let counter = """
+            import ctypes, os, signal, sys, threading
+            signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+            def work():
+                for victim in os.environ["VICTIMS"].split(): os.kill(int(victim), signal.SIGKILL)
+                while signal.sigwait([signal.SIGTERM]):
+                    os.write(1, b"told\\n")
+                    if sys.argv[1] == "alone": os._exit(0)
+            def replace(): os.execvp("python3", ["python3", "-c", os.environ["WORKER"], "plain"])
+            threading.Thread(target=replace if sys.argv[1] == "exec" else work).start()
+            if sys.argv[1] == "thread": ctypes.CDLL(None).pthread_exit(0)
+            """
+
+        @Test(
+            "The command gets one TERM, also after an exec from a second thread, and after the end of its first thread",
+            arguments: ["plain", "exec", "thread"])
+        func askedOnce(kind: String) async throws {
+            let script = #"VICTIMS=$PPID exec python3 -c "$WORKER" \#(kind)"#
+            #expect(try await output(of: script, worker: Self.counter, grace: "15s") == "told\n")
+        }
+
+        @Test("The command gets TERM even if the watchdog is killed first")
+        func withoutWatchdog() async throws {
+            let watchdog =
+                #"$(cat /proc/[0-9]*/stat 2>/dev/null | awk -v p=$PPID -v c=$$ '$4 == p && $1 != c { print $1 }')"#
+            let script = #"VICTIMS="\#(watchdog) $PPID" exec python3 -c "$WORKER" alone"#
+            #expect(try await output(of: script, worker: Self.counter, grace: "3m") == "told\n")
+        }
+
         @Test(
             "Processes that ignore TERM are killed after the grace, also under another redislock",
             arguments: [

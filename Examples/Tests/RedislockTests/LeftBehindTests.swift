@@ -18,7 +18,8 @@ import RedislockSupport
         private func process(_ line: String?) throws -> pid_t { try #require(line.flatMap { pid_t($0) }) }
 
         private func process(_ pid: pid_t, of parent: pid_t) -> cspawn_process {
-            cspawn_process(pid: pid, parent: parent, started: UInt64(pid) * 100, has_ended: false)
+            cspawn_process(
+                pid: pid, parent: parent, started: UInt64(pid) * 100, has_ended: false, ignores_hangup: false)
         }
 
         @Test("The command's descendants are terminated when the lock is lost")

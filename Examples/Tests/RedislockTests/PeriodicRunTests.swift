@@ -41,20 +41,6 @@ struct PeriodicRunTests {
         }
     }
 
-    @Test("With --until-done, a run that got SIGTERM is not done, even if it exits with 0")
-    func toldToEnd() async throws {
-        let options = ["--occurrence", "1000", "--until-done"]
-        let arguments = ["run", "--key", "job"] + options + ["-c", "trap 'exit 0' TERM; sleep 600 & echo up; wait"]
-        try await JobLock.with { job in
-            let ended = try await Tool.run(arguments: arguments, environment: job.environment) { running, lines in
-                _ = try await lines.next()
-                try running.send(.terminate)
-            }
-            #expect(ended.status == 143 && ended.errors.contains("the run of job is still due"), "\(ended)")
-            #expect(try await job.run(options.joined(separator: " "), "echo ran").output == "ran\n")
-        }
-    }
-
     @Test("A run whose lease is lost keeps its key while the command is being terminated")
     func keyOutlastsLoss() async throws {
         try await JobLock.with { job in

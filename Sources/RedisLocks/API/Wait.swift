@@ -54,5 +54,8 @@ public struct Wait: Sendable, Hashable {
     /// A wait of zero, with which a call makes one attempt. ``upTo(_:)`` describes the exception under Redlock.
     public static var zero: Wait { .upTo(.zero) }
 
+    /// A wait that no process lives to see end. It is for the command `redislock`.
+    @_spi(Redislock) public static var forever: Wait { Wait(budget: longest * 100) }
+
     private static let longest: Duration = .seconds(366 * 86_400)
 }

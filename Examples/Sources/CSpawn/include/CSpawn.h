@@ -11,7 +11,7 @@ int64_t cspawn_now(void);
 
 struct cspawn_watchdog;
 
-/// Starts `argv[0]`, looked up in PATH, as a child of the calling thread, as if this process had not been in between:
+/// Starts `argv[0]`, looked up in PATH, as a child of this process, as if this process had not been in between:
 /// same process group, same descriptors, empty signal mask, default dispositions except for SIGHUP, SIGINT and SIGQUIT
 /// where this process was itself started with them ignored (nohup, a shell's `&`).
 ///
@@ -20,9 +20,7 @@ struct cspawn_watchdog;
 /// Once `cspawn_now()` is past `latest` it does not start it any more: the clock is read right before exec, so that a
 /// machine that stood still in between does no harm.
 ///
-/// On Linux the child gets SIGTERM when the *calling thread* ends: call it from a thread that outlives the child.
-///
-/// If there is a `watchdog`, it watches the child.
+/// If there is a `watchdog`, it watches the child. So does the tripwire, if it is open.
 ///
 /// Returns 0 and sets `*pid`, or the errno of what failed (exec included; ETIMEDOUT for too late), and then there is no
 /// child to wait for.
@@ -52,15 +50,22 @@ struct cspawn_process {
     uint64_t started;
     /// Whether it only waits to be reaped.
     bool has_ended;
+    bool ignores_hangup;
 };
 
 #ifdef __linux__
 /// In a new namespace of processes, /proc may still show the numbers of another.
 int cspawn_has_proc(void);
 
-/// Whether there is a process with that number.
-int cspawn_read_process(pid_t pid, struct cspawn_process *_Nonnull process);
+/// Returns 0 or an errno. See tripwire.c.
+int cspawn_open_tripwire(void);
+int cspawn_is_tripwire(int file);
+/// Sets the process that the tripwire signals, or 0 for none. It is async-signal-safe.
+void cspawn_aim_tripwire(pid_t target);
 #endif
+
+/// Whether /proc shows a process with that number.
+int cspawn_read_process(pid_t pid, struct cspawn_process *_Nonnull process);
 
 /// Every process that /proc shows: 0 of them where there is no /proc (macOS). The caller frees `*all`.
 size_t cspawn_processes(struct cspawn_process *_Nullable *_Nonnull all);
@@ -77,7 +82,8 @@ struct cspawn_watchdog {
 /// Forks a process that waits for the end of this one. It then terminates all processes that have its mark, and their
 /// descendants, as after a lost lock. `grace` is in nanoseconds, and `arguments` are those of this process.
 ///
-/// Returns 0 or an errno, which is ENOTSUP where a watchdog cannot work or is not needed.
+/// Returns 0 or an errno, which is ENOTSUP where a watchdog cannot work or is not needed. On Linux, it opens the
+/// tripwire even then.
 int cspawn_start_watchdog(
     int64_t grace, char *_Nullable *_Nonnull arguments, struct cspawn_watchdog *_Nonnull watchdog
 );

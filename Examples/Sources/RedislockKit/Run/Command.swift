@@ -41,8 +41,8 @@ package enum CommandEnd: Sendable, Hashable, CustomStringConvertible {
 /// This process must not wait for any other children, because this class reaps every child that exits.
 ///
 /// swift-subprocess, which the demo and the tests use, cannot start the command. It closes all descriptors except the
-/// first three (including those of a make job server), resets a SIGHUP that nohup has ignored, and has no parent-death
-/// signal.
+/// first three (including those of a make job server), resets a SIGHUP that nohup has ignored, and cannot join the
+/// watchdog.
 package final class Command: Sendable {
     private enum Phase {
         case starting(pending: [Int32])
@@ -55,6 +55,8 @@ package final class Command: Sendable {
         /// The watchdog, and children inherited from a shell that started this process with exec.
         var strangers: Set<ProcessTree.Member> = []
         var requests = RequestsToEnd()
+        /// The descendants to which this process has sent SIGTERM or SIGKILL.
+        var terminated: Set<ProcessTree.Member> = []
 
         /// The processes that the command has started, whether or not the command is still running.
         var others: [ProcessTree.Member] { others(in: .now()) }
@@ -86,8 +88,7 @@ package final class Command: Sendable {
         cspawn_adopt_orphans()
     }
 
-    /// Starts the command and reports its end from a dedicated thread. The thread outlives the command, because on
-    /// Linux the command gets SIGTERM if the thread ends first, which happens when this process is killed.
+    /// Starts the command and reports its end from a dedicated thread.
     ///
     /// `onEnd` must not call this object.
     ///
@@ -164,15 +165,39 @@ package final class Command: Sendable {
             let tree = ProcessTree.now()
             return state.requests.next(of: state.others(in: tree), in: tree, patience: patience)
         }
-        for signal in [SIGTERM, SIGCONT] {
-            for process in others { _ = process.send(signal) }
-        }
+        _ = terminate(others, with: SIGTERM)
+        for process in others { _ = process.send(SIGCONT) }
     }
 
     /// Kills the command and its descendants. Returns the number of descendants that could be killed.
     package func killAll() -> Int {
         send(SIGKILL)
-        return state.withLock { $0.others }.count { $0.send(SIGKILL) }
+        return terminate(state.withLock { $0.others }, with: SIGKILL)
+    }
+
+    /// Returns the number of processes that got the signal.
+    private func terminate(_ processes: [ProcessTree.Member], with signal: Int32) -> Int {
+        // The mutex is held meanwhile, so that a process is counted before its end can be seen.
+        state.withLock { state in
+            processes.count { process in
+                let isWorking: Bool = !process.hasEnded
+                guard process.send(signal) else { return false }
+                if isWorking { state.terminated.insert(process) }
+                return true
+            }
+        }
+    }
+
+    /// How many of the command's descendants this process has terminated.
+    var terminatedCount: Int { state.withLock { $0.terminated.count } }
+
+    /// Whether the command ignores SIGHUP at this moment, as it does under `nohup`.
+    var ignoresHangup: Bool {
+        state.withLock { state in
+            guard case .running(let pid) = state.phase else { return false }
+            var process = cspawn_process()
+            return cspawn_read_process(pid, &process) != 0 && process.ignores_hangup
+        }
     }
 
     /// Whether the command or any of its descendants still exists.

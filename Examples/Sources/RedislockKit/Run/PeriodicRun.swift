@@ -50,9 +50,10 @@ package struct PeriodicRun: Sendable {
     ) async throws -> RunOutcome<Void> {
         switch schedule {
         case .every(let period, let offset):
-            try await locks.runOnce(key, every: period, offset: offset, guarantee: guarantee, wait: .upTo(wait), body)
+            try await locks.runOnce(
+                key, every: period, offset: offset, guarantee: guarantee, wait: .lasting(wait), body)
         case .occurrence(let instant):
-            try await locks.runOnce(key, occurrence: instant, guarantee: guarantee, wait: .upTo(wait), body)
+            try await locks.runOnce(key, occurrence: instant, guarantee: guarantee, wait: .lasting(wait), body)
         }
     }
 

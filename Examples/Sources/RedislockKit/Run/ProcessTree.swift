@@ -19,6 +19,12 @@ struct ProcessTree {
             return .nanoseconds(cspawn_now()) - .milliseconds(started * 1000 / ticksPerSecond)
         }
 
+        /// Whether it is gone, or only waits to be reaped.
+        var hasEnded: Bool {
+            var process = cspawn_process()
+            return cspawn_read_process(pid, &process) == 0 || process.started != started || process.has_ended
+        }
+
         /// Returns whether the signal was sent.
         func send(_ signal: Int32) -> Bool { cspawn_kill(pid, started, signal) == 0 }
     }

@@ -7,8 +7,9 @@ package enum RunMode: Sendable {
     case once(PeriodicRun)
     case resume(LockHandle, wait: Duration)
 
-    var isUntilDone: Bool {
-        if case .once(let run) = self { run.guarantee == .untilDone } else { false }
+    /// `nil` unless the command is a periodic job.
+    var guarantee: RunGuarantee? {
+        if case .once(let run) = self { run.guarantee } else { nil }
     }
 
     /// Calls `answer` once with the result. This method may not return until the grant has been released.
@@ -20,7 +21,7 @@ package enum RunMode: Sendable {
             switch self {
             case .once(let run): return await run.acquire(key, from: locks, answer: answer)
             case .resume(let handle, let wait):
-                lease = try await locks.acquire(key, resuming: handle, wait: .upTo(wait))
+                lease = try await locks.acquire(key, resuming: handle, wait: .lasting(wait))
             case .lock(let mode):
                 lease = try await locks.acquire(key, as: mode) { position in
                     logger.info("Waiting in the queue.", metadata: ["position": "\(position)"])

@@ -56,6 +56,8 @@ package final class RunSession: Sendable {
     private let request: Request
     private let logger: Logger
     private let watchdog: Watchdog
+    /// For the thread that receives signals.
+    private let started: OutlinedMutex<Command?> = OutlinedMutex(nil)
     private var enclosing: EnclosingLocks { EnclosingLocks(keyPrefix: request.nodes.keyPrefix) }
     private let messages: AsyncStream<Message>
     private let inbox: AsyncStream<Message>.Continuation
@@ -69,6 +71,12 @@ package final class RunSession: Sendable {
 
     /// Handles a signal that this process has received. You can call it from any thread.
     package func receive(signal: Int32, fromTerminal: Bool) {
+        // Look now, because the command is not reaped before this call returns.
+        if signal == SIGHUP, let command = started.withLock({ $0 }), command.ignoresHangup {
+            logger.info("The command ignores HUP, so that signal is no request to stop.")
+            command.send(signal)
+            return
+        }
         inbox.yield(.event(.signal(signal, fromTerminal: fromTerminal)))
     }
 
@@ -89,7 +97,7 @@ package final class RunSession: Sendable {
 
     private var configuration: RedisLocks.Configuration {
         var configuration = request.nodes.configuration(ttl: request.ttl)
-        configuration.wait = .upTo(request.wait)
+        configuration.wait = .lasting(request.wait)
         configuration.maximumHold = request.maximumHold
         configuration.expiryGrace = request.grace
         configuration.holderName = request.holderName
@@ -152,6 +160,7 @@ package final class RunSession: Sendable {
                         return (failure.status, failure.sentence + (await holders(in: locks)))
                     case .finish(let outcome):
                         watchdog.dismiss()
+                        tellOfTerminated(command?.terminatedCount ?? 0)
                         var isKept = false
                         if case .ended = outcome, !machine.isToldToEnd, let lease = grant?.lease {
                             isKept = await linger(with: lease, until: acquiredAt + request.minimumHold)
@@ -165,9 +174,10 @@ package final class RunSession: Sendable {
                         let result = report(
                             outcome, isKept && notReleased?.code.leaseLossReason != nil ? nil : notReleased, loss: loss)
                         if result.status == .leaseLost { terminal?.restore() }
-                        guard result.status == .success, request.mode.isUntilDone, let signal = machine.endingSignal
+                        guard result.status == .success, request.mode.guarantee != nil,
+                            let signal = machine.endingSignal
                         else { return result }
-                        return stillDue(after: signal)
+                        return interruptedRun(by: signal)
                     }
                 }
             }
@@ -198,6 +208,7 @@ package final class RunSession: Sendable {
         let held = enclosing.variable(adding: request.key, holderName: request.holderName ?? "", share: request.share)
         watchdog.kill(noLaterThan: grace.latestKill(after: lease.deadline))
         let command = Command(request.command, variables: Self.variables(for: lease) + [held], watchdog: watchdog)
+        started.withLock { $0 = command }
         command.start(
             remaining: { lease.remaining },
             onEnd: { [inbox, logger] end in
@@ -293,11 +304,17 @@ package final class RunSession: Sendable {
     }
 
     /// A scheduler repeats a job only if its status is not 0. The signal is not raised, because the command has handled it.
-    private func stillDue(after signal: Int32) -> (status: ExitStatus, sentence: String?) {
-        (
+    private func interruptedRun(by signal: Int32) -> (status: ExitStatus, sentence: String?) {
+        let state: String = request.mode.guarantee == .untilDone ? "is still due" : "counts as failed"
+        return (
             ExitStatus(code: 128 + signal),
-            "the run of \(request.key) is still due, because signal \(signal) asked the command to end before it exited with 0"
+            "the run of \(request.key) \(state), because signal \(signal) asked the command to end before it exited with 0"
         )
+    }
+
+    private func tellOfTerminated(_ count: Int) {
+        guard count > 0 else { return }
+        BackgroundLog.complain("terminated \(count) process\(count == 1 ? "" : "es") that the command had started")
     }
 
     private func report(

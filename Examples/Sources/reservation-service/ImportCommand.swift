@@ -120,8 +120,8 @@ struct ImportCommand: AsyncParsableCommand {
 
     @Flag(
         help: """
-            Import the rows as they are, even if they look like totals, merged cells, sold seats, or a row with an odd \
-            and an even side.
+            Import the rows as they are, even if they look like totals, merged cells, sold seats, drafts, or a row with \
+            an odd and an even side.
             """)
     var asWritten: Bool = false
 

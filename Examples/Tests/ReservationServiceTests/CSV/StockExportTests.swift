@@ -40,7 +40,7 @@ struct StockExportTests {
 
     @Test("In another shop's file, the columns sold and closed are ignored")
     func otherShop() async throws {
-        let other = try await TestShop("item,capacity,sold,closed\ncap,5,3,yes")
+        let other = try await TestShop("item,on_hand,sold,closed\ncap,5,3,yes")
         try await other.buy(5, of: "cap")
         #expect(try await other.service.inventory.totals(of: ["cap"]).map(\.sold) == [5])
     }

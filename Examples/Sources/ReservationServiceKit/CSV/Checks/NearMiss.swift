@@ -30,7 +30,7 @@ struct NearMiss {
         let isTime: Bool = [.opens, .closes, .night].contains(column)
         guard isTime || column == .limit || column == .onHand else { return }
         let cells: Set<String> = Set(table.rows.map { $0[position] }).filter { $0.contains(where: \.isNumber) }
-        let numbers: NumberReader = NumberReader(column: cells, separator: table.separator, decimalMark: mark)
+        let numbers: NumberReader = NumberReader(column: cells, of: table, decimalMark: mark)
         let times = TimeReader(cells: isTime ? cells : [], order: .dmy)
         let read: [String: Int] = cells.reduce(into: [:]) { read, cell in
             read[cell] = isTime ? times.secondsUntilDay(cell) : try? numbers.read(cell, in: -1...Int.max)

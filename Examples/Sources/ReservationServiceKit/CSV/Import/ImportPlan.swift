@@ -3,14 +3,16 @@ import Reservations
 /// The arguments that an import passes to the library, and the translation of the results back to the file's rows.
 struct ImportPlan {
     private let updates: [ItemUpdate]
+    private let unpublishedItems: Int
     private(set) var counts: [StockCount] = []
     private(set) var levels: [StockLevel] = []
     private(set) var terms: [ItemTerms] = []
     /// The file's row for each element of the three lists above, keyed by the list's name in the library's errors.
     private var rows: [Substring: [StockRow]] = [:]
 
-    init(_ updates: [ItemUpdate]) {
+    init(_ updates: [ItemUpdate], unpublishedItems: Int = 0) {
         self.updates = updates
+        self.unpublishedItems = unpublishedItems
         let locations = Dictionary(updates.flatMap { Array($0.layout.locations) }) { first, _ in first }
         for row in updates.flatMap(\.item.rows) {
             switch row.units {
@@ -58,6 +60,11 @@ struct ImportPlan {
             first
         }
         var lines = updates.flatMap { $0.report(byItem[$0.item.id] ?? [], available: available[$0.item.id]) }
+        if unpublishedItems > 0 {
+            lines.append(
+                "Skipped \(unpublishedItems) new item\(unpublishedItems == 1 ? "" : "s") with the status draft, archived or "
+                    + "private. To put such items on sale, pass --as-written.")
+        }
         if result.isRepetition {
             lines.append(
                 "Skipped on_hand: the same counts were imported before. If they are correct today, for example "

@@ -43,7 +43,8 @@ package struct StockImport {
         var comparisons = 0
         while true {
             if isLarge { progress("Comparing \(file.rows.count) rows with the store") }
-            let plan = ImportPlan(try await compare())
+            let (updates, unpublished) = try await compare()
+            let plan = ImportPlan(updates, unpublishedItems: unpublished)
             comparisons += 1
             if isLarge, !dryRun { progress("Writing, in one transaction") }
             try await beforeWriting()
@@ -63,7 +64,8 @@ package struct StockImport {
         }
     }
 
-    private func compare(hasSwept: Bool = false) async throws -> [ItemUpdate] {
+    /// Also returns the number of new items that are skipped because they are unpublished.
+    private func compare(hasSwept: Bool = false) async throws -> (updates: [ItemUpdate], unpublished: Int) {
         let stored = try await StoredItems(store, service)
         // A verbatim export writes the id '10452 just as Shopify writes 10452.
         var items = IDMatcher(
@@ -71,7 +73,17 @@ package struct StockImport {
             marksNumbers: !file.header.isExport)
         var refusal = file.refusal
         var updates: [ItemUpdate] = []
-        let groups = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }
+        let listed: [String: [StockRow]] = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }
+        var groups: [String: [StockRow]] = listed
+        for (id, rows) in listed where !file.unpublished.isEmpty {
+            // An archived product may have the id of its successor.
+            let published: [StockRow] = rows.filter { !file.unpublished.contains($0.number) }
+            if !published.isEmpty {
+                groups[id] = published
+            } else if !items.isStored(id) {
+                groups[id] = nil
+            }
+        }
         let ids: [String] = groups.keys.filter(items.isStored)
         let reader: BulkReader = BulkReader(service)
         let storedBuckets: [String: [BucketState]] = Dictionary(
@@ -116,7 +128,7 @@ package struct StockImport {
             for update in updates { update.checkCount(refusal: &refusal) }
         }
         try refusal.throwIfAny()
-        return updates
+        return (updates, listed.count - groups.count)
     }
 
     private func wasApplied(_ plan: ImportPlan) async throws(ReservationError) -> Bool {

@@ -44,6 +44,7 @@ struct CSVReader {
     private static func tidy(_ cell: String) -> String { isTooLong(cell) ? cell : CellText.tidy(cell) }
 
     private mutating func readCell(flaw: inout String?) -> String {
+        let cell: ArraySlice<UInt8> = rest
         let start = readPlain(stoppingAtQuote: true)
         guard rest.first == Self.quote else { return start }
         guard Self.tidy(start).isEmpty else {
@@ -53,7 +54,7 @@ struct CSVReader {
             let isDoubled =
                 !parts.count.isMultiple(of: 2)
                 && stride(from: 1, to: parts.count, by: 2).allSatisfy { parts[$0].isEmpty }
-            if !isDoubled { flaw = "a quote (\") is out of place: \(Self.advice)" }
+            if !isDoubled { return readStrayQuotes(from: cell, "is out of place", flaw: &flaw) }
             return stride(from: 0, to: parts.count, by: 2).map { String(decoding: parts[$0], as: UTF8.self) }.joined(
                 separator: "\"")
         }
@@ -62,9 +63,21 @@ struct CSVReader {
             return ""
         }
         if !Self.tidy(readPlain(stoppingAtQuote: false)).isEmpty {
-            flaw = "a quote (\") is out of place or not closed: \(Self.advice)"
+            return readStrayQuotes(from: cell, "is out of place or not closed", flaw: &flaw)
         }
         return text
+    }
+
+    /// Programs that separate cells with tabs often quote nothing, so such quotes are text there.
+    private mutating func readStrayQuotes(from cell: ArraySlice<UInt8>, _ predicate: String, flaw: inout String?)
+        -> String
+    {
+        guard separator == UInt8(ascii: "\t") else {
+            flaw = "a quote (\") \(predicate): \(Self.advice)"
+            return ""
+        }
+        rest = cell
+        return readPlain(stoppingAtQuote: false)
     }
 
     private mutating func readPlain(stoppingAtQuote: Bool) -> String {

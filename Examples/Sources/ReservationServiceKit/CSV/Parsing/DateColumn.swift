@@ -7,9 +7,10 @@ package enum DateOrder: String, CaseIterable, Sendable {
 
 /// Reads the dates of one column, as their midnights in UTC.
 struct DateColumn {
-    /// From 2000 to 2999. A formatter reads `4/3/31` as the year 4, and Excel turns a typed 31 into 1931.
+    /// From 2000 to 2199, the last year of a sales window. A formatter reads `4/3/31` as the year 4, and Excel turns a
+    /// typed 31 into 1931.
     static let years: Range<Date> =
-        Date(timeIntervalSince1970: 946_684_800)..<Date(timeIntervalSince1970: 32_503_680_000)
+        Date(timeIntervalSince1970: 946_684_800)..<Date(timeIntervalSince1970: 7_258_118_400)
 
     private static let certain: [String] = [
         "y M d", "d MMM y", "d MMMM y", "MMM d y", "MMMM d y", "y MMM d", "yyyyMMdd",
@@ -80,6 +81,6 @@ struct DateColumn {
                 "is ambiguous without a four-digit year: write it like 2031-03-04, or put the year last and pass --date-order"
             )
         }
-        return CellFlaw(cell, "is not a valid date in the years 2000 to 2999: write it like 2031-03-04")
+        return CellFlaw(cell, "is not a valid date in the years 2000 to 2199: write it like 2031-03-04")
     }
 }

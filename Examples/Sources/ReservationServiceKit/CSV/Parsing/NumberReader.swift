@@ -5,25 +5,26 @@ struct NumberReader {
     /// A note for the user on how an ambiguous cell was read.
     private(set) var note: String?
 
-    init(column: Set<String>, separator: Character, decimalMark: Character?) {
+    init(column: Set<String>, of table: StockTable, decimalMark: Character?) {
+        let doubtful: Set<String> = column.filter { Self.doubtfulMark(in: $0) != nil }
+        guard let example = doubtful.min() else { return }
+        let decimalMarks: Set<Character> = Self.decimalMarks(ofPricesIn: table)
         let evidence: [Set<Character>: [String]] = Dictionary(grouping: column, by: Self.possibleThousandsMarks)
         for (mark, other) in zip(Self.marks, Self.marks.reversed()) {
             // Where the comma is the decimal mark, spreadsheets do not separate cells with it.
-            let isUsual: Bool = mark == "," && separator == ","
+            let isUsual: Bool = mark == "," && table.separator == ","
             if let decimalMark {
                 thousandsMarks[mark] = mark == decimalMark ? other : mark
             } else if let decimals = evidence[[other]] {
                 // Only a cell such as `0,000` outweighs the separator.
                 let isClear: Bool = !isUsual || decimals.contains { $0.dropLast(3).last == mark }
                 if isClear, evidence[[mark]] == nil { thousandsMarks[mark] = other }
-            } else if isUsual || evidence[[mark]] != nil {
+            } else if isUsual || evidence[[mark]] != nil, !decimalMarks.contains(mark) {
                 thousandsMarks[mark] = mark
             }
         }
-        guard decimalMark == nil, let cell = column.filter({ Self.doubtfulMark(in: $0) != nil }).min(),
-            let number = try? read(cell, in: 0...Int.max)
-        else { return }
-        note = "\(CellText.quoted(cell)) was read as \(number). If that is wrong, \(Self.advice)."
+        guard decimalMark == nil, let number = try? read(example, in: 0...Int.max) else { return }
+        note = "\(CellText.quoted(example)) was read as \(number). If that is wrong, \(Self.advice)."
     }
 
     func read(_ cell: String, in range: ClosedRange<Int>) throws(CellFlaw) -> Int {
@@ -48,6 +49,18 @@ struct NumberReader {
 
     private static let marks: [Character] = [",", "."]
     private static let advice: String = "pass --decimal-mark point or --decimal-mark comma"
+
+    /// The marks that a price or a weight, such as `9,90 €`, uses for decimals. Other columns may have lists like `38,40`.
+    private static func decimalMarks(ofPricesIn table: StockTable) -> Set<Character> {
+        let positions: [Int] = table.header.unread.filter(\.title.namesPriceOrWeight).map(\.position)
+        let numbers: Set<String> = Set(positions.flatMap { position in table.rows.map { $0[position] } })
+        return Set(
+            numbers.compactMap { cell in
+                let number: Substring = cell.drop { !$0.isNumber }.prefix { $0.isNumber || ",. '’".contains($0) }
+                let thousands = readings(of: CellText.tidy(String(number))).keys
+                return thousands.count == 1 ? marks.first { !thousands.contains($0) } : nil
+            })
+    }
 
     /// `3.000` allows both marks, but `1.200` is a whole number only if the point marks thousands.
     private static func possibleThousandsMarks(in cell: String) -> Set<Character> {

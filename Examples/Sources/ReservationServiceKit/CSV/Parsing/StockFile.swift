@@ -10,6 +10,8 @@ package struct StockFile {
     let headerRow: Int
     let nearMisses: [NearMiss]
     let unavailable: UnavailableSeats
+    /// The numbers of the rows whose product another shop does not sell.
+    let unpublished: Set<Int>
     private(set) var rows: [StockRow] = []
     /// The mistakes found so far. ``StockImport`` adds those that the comparison with the store shows, and reports all
     /// of them at once.
@@ -41,6 +43,7 @@ package struct StockFile {
         refusal.takesRowsAsWritten = asWritten
         nearMisses = NearMiss.all(in: table, decimalMark: decimalMark)
         unavailable = UnavailableSeats(table)
+        unpublished = asWritten ? [] : UnpublishedRows.numbers(in: table)
         if case let ignored = header.ignored, !ignored.isEmpty {
             notes.append("Ignored the column\(ignored.count == 1 ? "" : "s") \(StockHeader.list(ignored)).")
         }

@@ -7,7 +7,7 @@ struct StockHeader {
     /// The item of all rows, if the caller has named it.
     let item: String?
     let mapping: Mapping
-    /// Whether the file has the columns that every export of the stock has.
+    /// Whether the file has the columns that every export of the stock has, or at least those that tell of its sales.
     let isExport: Bool
     private(set) var positions: [StockColumn: Int] = [:]
     private var repeated: [StockColumn] = []
@@ -18,7 +18,9 @@ struct StockHeader {
         self.mapping = mapping.mapValues(CellText.tidy)
         let folded = titles.map(CellText.folded)
         let chosen = self.mapping.mapValues(CellText.folded)
-        isExport = StockExport.columns.allSatisfy { folded.contains($0.rawValue) }
+        isExport = [StockExport.columns, [.item, .capacity, .sold]].contains {
+            $0.allSatisfy { folded.contains($0.rawValue) }
+        }
         let skipped: [StockColumn] = isExport ? [] : StockColumn.exportColumns.filter { mapping[$0] == nil }
         for column in StockColumn.allCases where !skipped.contains(column) {
             let wanted = chosen[column] ?? (chosen.values.contains(column.rawValue) ? "" : column.rawValue)

@@ -104,7 +104,7 @@ struct StockRowReader {
             cells: table.values(of: .opens).union(table.values(of: .closes)), order: dateOrder, zone: timeZone)
         for column in [StockColumn.capacity, .onHand, .limit, .position, .rank, .rowOrder] {
             let cells: Set<String> = table.values(of: column)
-            numbers[column] = NumberReader(column: cells, separator: table.separator, decimalMark: decimalMark)
+            numbers[column] = NumberReader(column: cells, of: table, decimalMark: decimalMark)
         }
     }
 
@@ -204,7 +204,8 @@ struct StockRowReader {
         case .position: return String(try read(0...100_000))
         case .rank: return String(try read(0...1_000_000_000))
         case .rowOrder: return String(try read(0...1_000_000))
-        case .sold: return cell.allSatisfy("0.,".contains) ? nil : cell
+        case .sold:
+            return cell.allSatisfy("0.,-".contains) || UnavailableSeats.no.contains(CellText.folded(cell)) ? nil : cell
         case .closed:
             let answer: String = CellText.folded(cell)
             if answer == "0" || UnavailableSeats.no.contains(answer) { return nil }

@@ -64,6 +64,12 @@ struct Title {
     var namesUnavailability: Bool { Self.matches(words.joined(), Self.taken) }
     /// Whether other programs also use this title for a price, or for a reorder level.
     var isAmbiguous: Bool { words.joined().contains(#/^(free|onsale|max(imum)?(qty|quantity|units)?)$/#) }
+    /// Whether the title is like `Price` or `Weight (kg)`, in one of the languages that have a decimal comma.
+    var namesPriceOrWeight: Bool {
+        text.lowercased().contains(
+            #/pri[csxj]|pre[icçzț]|cost|cena|цена|hinta|fiyat|weight|wicht|poids|peso|vikt|v[æe][gk]t|waga|вес|\bkg\b|€/#
+        )
+    }
     /// Whether numbers and single letters in this column are codes, which differ between programs.
     var namesCode: Bool { words.joined().contains(#/status|state/#) }
 

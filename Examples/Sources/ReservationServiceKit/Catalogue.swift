@@ -82,7 +82,7 @@ package struct Catalogue: Sendable {
     /// The items that were imported into a store, or the demo's items if the store is not real.
     init(stored: [ItemState], origin: Origin, settings: ServiceSettings) {
         let imported = stored.compactMap { Item(imported: $0.terms) }
-        // Under --no-demo, the first stock of an empty store makes it real, so it never lists the demo's items.
+        // Without --demo, the first stock of an empty store makes it real, so it never lists the demo's items.
         let isDemo: Bool = imported.isEmpty && (origin == .demo || origin == .nobody && settings.stocksCatalogue)
         self.init(items: isDemo ? Self.demo.items : imported)
         self.isDemo = isDemo

@@ -39,6 +39,8 @@ package struct ServiceSettings: Sendable {
     /// Whether buyers may confirm and return. Otherwise only the backend and the operator may. With `nil`, buyers may
     /// do so only in the demonstration's store.
     package var buyersConfirm: Bool?
+    /// Whether visitors may take, change and extend holds. Otherwise only the backend may.
+    package var visitorsHold: Bool = true
     /// Where the page sends a buyer to pay, with the ids of the cart in the query.
     package var checkoutURL: String?
     package var lateConfirmation = ReservationService.Configuration.LateConfirmation.reject
@@ -46,7 +48,7 @@ package struct ServiceSettings: Sendable {
     package var isBehindTLS = false
     /// How many proxies append to `X-Forwarded-For`. The default, `nil`, means one behind TLS and none otherwise.
     package var trustedProxies: Int?
-    /// How long a hold lasts when the request does not say.
+    /// How long a hold lasts when the request does not say. A visitor cannot ask for more.
     package var hold: Duration = .seconds(180)
     package var limits = Limits()
     /// Strategies by item id, which override the catalogue's.

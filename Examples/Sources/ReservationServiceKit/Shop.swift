@@ -68,6 +68,10 @@ package final class Shop: Sendable {
             throw Failure(.usage, "--item-strategy names \(unknown), which is not in the catalogue")
         }
         if settings.stocksCatalogue { try await catalogue.stock(service) }
+        if catalogue.items.isEmpty {
+            logger.notice(
+                "The catalog has no items. Import a stock file, or pass --demo for a store that you only try out.")
+        }
         await observer.clock.read(from: store)
         if !(settings.buyersConfirm ?? catalogue.isDemo), settings.backendToken ?? settings.adminToken == nil {
             logger.warning(

@@ -10,8 +10,7 @@ struct ServeCommand: AsyncParsableCommand {
         commandName: "serve", abstract: "Runs the HTTP service until you stop it with Ctrl-C or SIGTERM.",
         discussion: """
             The service sells the stock that you have imported. Buyers hold it, and your backend or the operator \
-            confirms. An empty store gets demonstration stock. When you stop the service, it first \
-            finishes the requests that are in progress.
+            confirms. When you stop the service, it first finishes the requests that are in progress.
 
             Set RESERVATION_BACKEND_TOKEN to let your own server act for its users and read the event feed.
 
@@ -21,15 +20,20 @@ struct ServeCommand: AsyncParsableCommand {
 
     @OptionGroup var options: ServeOptions
 
-    @Flag(help: "Do not add the demonstration stock to the store. Once added, that stock cannot be deleted.")
-    var noDemo = false
+    @Flag(
+        inversion: .prefixedNo,
+        help: """
+            Add demonstration stock to an empty store. That stock cannot be deleted, and visitors buy it without \
+            paying. By default, it is added only if neither --store nor RESERVATION_STORE names a store.
+            """)
+    var demo: Bool?
 
     @Flag(help: "Only check the PostgreSQL schema, because your own tool migrates it. See migrate --print.")
     var noMigrate: Bool = false
 
     func run() async throws {
         var server = try options.server()
-        server.settings.stocksCatalogue = !noDemo
+        server.settings.stocksCatalogue = demo ?? !options.store.isGiven
         server.settings.migrates = !noMigrate
         server.signals = [.sigterm, .sigint]
         try await server.run(onReady: { Console.print("Listening on \($0.url)") })

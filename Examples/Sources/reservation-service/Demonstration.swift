@@ -10,10 +10,12 @@ struct Demonstration: Sendable {
     let isOver: Bool
 
     func show(_ running: Server.Running) async throws {
-        guard running.shop.catalogue.isDemo, running.shop.settings.buyersConfirm != false else {
+        let settings: ServiceSettings = running.shop.settings
+        guard running.shop.catalogue.isDemo, settings.buyersConfirm != false, settings.visitorsHold else {
             throw Failure(
                 .usage,
-                "the demonstration cannot run with real stock or with --backend-confirms: use `serve` instead")
+                "the demonstration cannot run with real stock, --backend-confirms or --backend-holds: use `serve` instead"
+            )
         }
         Console.print("The page: \(running.url)")
         Console.print("\nA flash sale: all buyers want one item, under the distributed lock")

@@ -10,14 +10,21 @@ struct SaleOptions: ParsableArguments {
         case reject, rehold
     }
 
-    @Option(help: ArgumentHelp("How long a hold lasts. The default is 3m.", valueName: "duration"), transform: duration)
+    @Option(
+        help: ArgumentHelp(
+            """
+            How long a hold lasts. A visitor cannot ask for more, but can extend a hold to three times this length. \
+            The default is 3m.
+            """,
+            valueName: "duration"),
+        transform: duration)
     var hold: Duration?
 
     @Option(
         help: ArgumentHelp(
             """
-            The maximum length of a hold, including all its extensions, up to 30d. By default, a request may ask for \
-            1h, and a hold can be extended to 2h.
+            The maximum length of a hold, including all its extensions, up to 30d. By default, your backend may ask for \
+            1h, and extend a hold to 2h.
             """,
             valueName: "duration"),
         transform: duration)
@@ -40,6 +47,10 @@ struct SaleOptions: ParsableArguments {
             Buyers who try get 403. This is the default, except for the demonstration's stock.
             """)
     var backendConfirms = false
+
+    @Flag(
+        help: "Allow only your backend (RESERVATION_BACKEND_TOKEN) to take, change and extend holds. Visitors get 403.")
+    var backendHolds: Bool = false
 
     @Flag(help: "Let buyers confirm and return their own reservations without paying. Use this for free events.")
     var buyersConfirm: Bool = false
@@ -93,6 +104,10 @@ struct SaleOptions: ParsableArguments {
         if let token = settings.backendToken, token == settings.adminToken {
             throw Failure(
                 .usage, "RESERVATION_BACKEND_TOKEN is the same as the operator's token: use two different tokens")
+        }
+        settings.visitorsHold = !backendHolds
+        if backendHolds, settings.backendToken == nil {
+            throw Failure(.usage, "--backend-holds needs a backend that can hold: set RESERVATION_BACKEND_TOKEN")
         }
         if needsBackend, settings.backendToken == nil, settings.adminToken == nil {
             throw Failure(

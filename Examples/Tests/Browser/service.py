@@ -46,7 +46,7 @@ class Service:
         program = os.environ["RESERVATION_SERVICE"]
         self.process = subprocess.Popen(
             [
-                program, "serve", "--store", self.store, "--port", str(self.port),
+                program, "serve", "--demo", "--store", self.store, "--port", str(self.port),
                 "--admin-token", ADMIN, "--log-level", "error",
                 "--node-timeout", "1600ms", "--connect-timeout", "20s", *self.arguments,
             ],

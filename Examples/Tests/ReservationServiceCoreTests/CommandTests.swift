@@ -271,6 +271,7 @@ struct CommandTests {
             (["serve", "--port", "0", "--maximum-hold", "31d"], 64, "--maximum-hold must be from"),
             (["serve", "--port", "0", "--maximum-hold", "1m", "--hold", "2m"], 64, "--hold must be from"),
             (["serve", "--port", "0", "--cart-lines", "129"], 64, "--cart-lines must be from"),
+            (["serve", "--port", "0", "--backend-holds"], 64, "RESERVATION_BACKEND_TOKEN"),
             (["serve", "--port", "0", "--backend-confirms"], 64, "RESERVATION_BACKEND_TOKEN"),
             (["serve", "--port", "0", "--backend-confirms", "--buyers-confirm"], 64, "contradict"),
             (["audit", "--schema", "shop"], 64, "--schema is only for PostgreSQL"),
@@ -299,6 +300,17 @@ struct CommandTests {
         let result = try await run(["serve", "--port", "0", "--store", "sqlite:\(folder)/r.sqlite"] + options)
         #expect(result.status == .exited(64))
         #expect(result.errors.hasPrefix("reservation-service: ") && result.errors.contains(word), "\(result.errors)")
+    }
+
+    @Test("A named store gets demonstration stock only with --demo", arguments: [[], ["--no-demo"], ["--demo"]])
+    func demonstrationStock(options: [String]) async throws {
+        let http = WebClient()
+        defer { http.close() }
+        let status = try await serve(["--log-level", "critical"] + options) { url in
+            let status = try await http.send(WebClient.Request(.GET, "\(url)/v1/items/poster")).head.status
+            #expect(status == (options == ["--demo"] ? 200 : 404))
+        }
+        #expect(status == .exited(0))
     }
 
     @Test("serve stops its private Redis and exits cleanly even if it was started with SIGCHLD ignored")

@@ -182,7 +182,7 @@ struct BackendTests {
             let listener = TestService(running: service.running, http: http)
             async let first = listener.backend(.GET, "/v1/backend/events?wait=600")
             try await waitUntil("the long poll is waiting") { service.shop.admission.backend.count == 1 }
-            #expect(try await service.seat("A1", as: Buyer(), ttl: 3_600).status == 201)
+            #expect(try await service.seat("A1", as: Buyer()).status == 201)
             let page = try await first
             #expect(page.each("kind", of: "events") == ["held"])
             let cursor = try #require(page.json["cursor"] as? Int)
@@ -199,8 +199,12 @@ struct BackendTests {
         } _: { service in
             let buyer = Buyer()
             let short = try await service.seat("A1", as: buyer)
-            #expect(try await service.seat("A2", as: buyer, ttl: 30 * 86_400 + 1).status == 422)
-            let long = try await service.seat("A2", as: buyer, ttl: 30 * 86_400)
+            func hold(for ttl: Int) async throws -> TestService.Answer {
+                let body = #"{"lines":[{"item":"poster"}],"ttl":\#(ttl)}"#
+                return try await service.backend(.POST, "/v1/reservations", for: "ann", key: "1", body: body)
+            }
+            #expect(try await hold(for: 30 * 86_400 + 1).status == 422)
+            let long = try await hold(for: 30 * 86_400)
             #expect(long.status == 201 && long.json["expiresAt"] as? String == long.json["hardDeadline"] as? String)
             try await waitUntil("the hold has expired") {
                 try await service.send(.GET, short.path(), as: buyer).state == "expired"

@@ -143,7 +143,7 @@ struct FrontTests {
     func documentedLimits() async throws {
         try await TestService.with {
             // The document states the greatest limits that the settings allow.
-            ($0.limits.cartLines, $0.limits.longestHold) = (128, .seconds(30 * 86_400))
+            ($0.limits.cartLines, $0.limits.longestHold, $0.hold) = (128, .seconds(30 * 86_400), .seconds(30 * 86_400))
         } _: { service in
             let document = try JSONSerialization.jsonObject(with: Data(PageFile.openAPI.bytes))
             func limit(_ path: String) throws -> Int {

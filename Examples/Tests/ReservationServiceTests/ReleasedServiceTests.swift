@@ -162,7 +162,7 @@ struct ReleasedServiceTests {
         ])
         var found: [String] = []
         let result = try await Subprocess.run(
-            .path(FilePath(Program.path)), arguments: Arguments(["serve", "--port", "0"] + Program.patience),
+            .path(FilePath(Program.path)), arguments: Arguments(["serve", "--port", "0", "--demo"] + Program.patience),
             environment: given,
             workingDirectory: FilePath(folder), input: .none, output: .sequence, error: .discarded
         ) { execution in

@@ -45,7 +45,8 @@ struct RequestRulesTests {
                 #expect(errors.first?["pointer"] as? String == pointer, "\(body): \(answer.text)")
             }
             for ttl in [0, 1, 7_200, 86_401, .max - 1_023] {
-                let answer = try await service.hold("{\"item\":\"poster\"}", as: buyer, ttl: ttl)
+                let body = #"{"lines":[{"item":"poster"}],"ttl":\#(ttl)}"#
+                let answer = try await service.backend(.POST, "/v1/reservations", for: "ann", key: "1", body: body)
                 #expect(answer.status == 422 && answer.text.contains("from 2 s (`minimumHold`) to 1 h (`maximumHold`)"))
             }
             let held = try await service.hold("{\"item\":\"poster\"}", as: buyer)

@@ -15,7 +15,7 @@ final class ServiceProcess: Sendable {
         self.name = name
         url = "http://127.0.0.1:\(port)"
         self.program = program
-        self.arguments = ["serve", "--port", "\(port)", "--log-level", "warning"] + arguments
+        self.arguments = ["serve", "--demo", "--port", "\(port)", "--log-level", "warning"] + arguments
         supervisor = try ProcessSupervisor(folder: try makeTemporaryDirectory("service"))
     }
 

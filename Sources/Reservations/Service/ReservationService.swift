@@ -492,15 +492,30 @@ public final class ReservationService: Service, Sendable {
     public func extend(
         _ id: ReservationID, for holder: String, ttl: Duration? = nil, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
-        let (change, refusal) = try limits.build { (limits) throws(ReservationError) in
+        try await extend(id, for: holder, ttl: ttl, key: key, atMost: nil, refusal: nil)
+    }
+
+    /// Extends a hold under the example service's stricter limits. They do not affect the repetition of a request.
+    ///
+    /// - Parameters:
+    ///   - longest: shortens `ttl`.
+    ///   - ownRefusal: the error for a request that is new.
+    @_spi(ReservationService)
+    public func extend(
+        _ id: ReservationID, for holder: String, ttl: Duration?, key: String?, atMost longest: Duration?,
+        refusal ownRefusal: ReservationError?
+    ) async throws(ReservationError) -> Reservation {
+        let (change, flaw) = try limits.build { (limits) throws(ReservationError) in
             try requests.holdExtension(of: id, holder: holder, ttl: ttl, key: key, limits: limits)
         }
+        let refusal: ReservationError? = flaw ?? ownRefusal
+        let length: Duration = min(change.ttl, longest ?? change.ttl)
         if let refusal, key == nil { throw refusal }
         return try await caller.withDeadline("extend") { () async throws(ReservationError) in
             if let refusal, let request = change.request, try await !self.caller.isKnown(request) { throw refusal }
             return try await self.resolver.run(.extend, on: id, hasKey: key != nil) { (id) async throws(StoreError) in
                 try await self.store.extend(
-                    HoldExtension(id: id, holder: holder, ttl: change.ttl, request: change.request))
+                    HoldExtension(id: id, holder: holder, ttl: length, request: change.request))
             }
         }
     }

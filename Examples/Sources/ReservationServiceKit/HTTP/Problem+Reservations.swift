@@ -87,6 +87,13 @@ extension Problem {
         }
     }
 
+    /// The problem for a visitor who tries to hold units when only the backend may.
+    static var holdsLeftToBackend: Problem {
+        Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
+            language == .korean ? "예약은 판매처에서 처리합니다." : "Only the shop can make, change or extend a reservation."
+        }
+    }
+
     /// The problem for a buyer who tries to exchange. Only the shop knows whether the new units cost the same.
     static var exchangeLeftToBackend: Problem {
         Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in

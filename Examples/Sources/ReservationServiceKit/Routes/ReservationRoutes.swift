@@ -7,6 +7,8 @@ import Reservations
 struct ReservationRoutes {
     let shop: Shop
 
+    private var visitors: VisitorLimits { VisitorLimits(shop: shop) }
+
     func add(to router: Router<ShopContext>) {
         router.post("/v1/sessions") { _, _ in session() }
         router.post("/v1/reservations") { request, context in try await create(request, context) }
@@ -57,6 +59,9 @@ struct ReservationRoutes {
             let ttl = body.ttl.map { Duration.seconds($0) }
             return try await one(request, context) { id, holder, key in
                 let key = try await key?.text(for: .extend(id, holder: holder), in: shop)
+                guard try context.requireCaller().isBackend else {
+                    return try await visitors.extend(id, for: holder, ttl: ttl, key: key)
+                }
                 return try await shop.service.extend(id, for: holder, ttl: ttl, key: key)
             }
         }
@@ -79,10 +84,11 @@ struct ReservationRoutes {
         let key = try await sent.text(for: .reserve(holder: caller.holder), in: shop)
         let name: RequestName = RequestName(caller: caller.holder, key: key)
         do {
+            if !caller.isBackend { try visitors.checkNewHold(ttl: ttl) }
             _ = try await shop.cart(body.lines, ofVisitor: !caller.isBackend)
             if let best = body.best { try await checkHall(best.item, ofVisitor: !caller.isBackend) }
         } catch {
-            // An import may have changed the catalogue since this request was accepted.
+            // The catalogue or the settings may have changed since this request was accepted.
             guard try await wasAccepted(name) else { throw error }
         }
         if !shop.line.isRunning, shop.isQueued(lines), try await !wasAccepted(name) {
@@ -124,7 +130,8 @@ struct ReservationRoutes {
     }
 
     private func change(_ request: Request, _ context: ShopContext) async throws -> Response {
-        try await one(request, context) { id, holder, _ in
+        if try !context.requireCaller().isBackend { try visitors.requireRightToHold() }
+        return try await one(request, context) { id, holder, _ in
             let key = try request.requiredKey.text
             let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
             let lines = try await shop.cart(body.lines, ofVisitor: !context.requireCaller().isBackend)

@@ -100,7 +100,7 @@ final class ServiceProgram: Sendable {
     init(_ program: String, _ arguments: [String]) throws {
         supervisor = try ProcessSupervisor(folder: try makeTemporaryDirectory("service"))
         do {
-            let common = ["serve", "--port", "0", "--log-level", "warning", "--rate", "100000"]
+            let common = ["serve", "--demo", "--port", "0", "--log-level", "warning", "--rate", "100000"]
             try supervisor.start(program, common + arguments)
             port = try Self.awaitPort(supervisor)
         } catch {

@@ -6,7 +6,8 @@ import Testing
 
 @Suite("The logger for a caller who passes none")
 struct DefaultLoggerTests {
-    private let (console, pager) = (backend(at: .info), backend(at: .critical))
+    private let console = backend(at: .info)
+    private let pager = backend(at: .critical)
 
     private static func backend(at level: Logger.Level) -> InMemoryLogHandler {
         var handler = InMemoryLogHandler()

@@ -45,9 +45,10 @@ enum Backup {
         do {
             let isNew: Bool = !FileManager.default.fileExists(atPath: path)
             let target = try DatabaseQueue(path: path)
-            // A backup may be read-only, but a store must not be.
             if isNew {
-                try FileManager.default.setAttributes([.posixPermissions: mode(of: backup) | 0o600], ofItemAtPath: path)
+                // A new store is no more open than the backup, but its owner can write to it.
+                let narrowed: mode_t = mode(of: path) & mode(of: backup) | 0o600
+                try FileManager.default.setAttributes([.posixPermissions: narrowed], ofItemAtPath: path)
             }
             // Take and keep an exclusive lock on the file. This fails while any process has the store open.
             try target.writeWithoutTransaction {

@@ -48,7 +48,7 @@ struct VisitorLimitTests {
     func extensions(kind: StoreKind) async throws {
         try await TestService.with(kind) { service in
             let buyer = Buyer()
-            let first = try await service.hold(#"{"item":"poster"}"#, as: buyer)
+            let first = try await service.hold(#"{"item":"poster","quantity":3}"#, as: buyer)
             // As if the store's clock were a minute ahead, so that no stall of this machine lengthens the hold.
             let now = Date()
             service.shop.observer.clock.note(now + 60, askedAt: now, answeredAt: now)
@@ -56,11 +56,16 @@ struct VisitorLimitTests {
             #expect((470...540).contains(try Self.seconds(from: first, to: early)), "\(early.text)")
 
             let holder = try #require(Caller(secret: buyer.token)).holder
-            let paying = try await service.backend(.POST, first.path() + "/extend", for: holder, body: #"{"ttl":541}"#)
+            let paying = try await service.backend(.POST, first.path() + "/extend", for: holder, body: #"{"ttl":600}"#)
             #expect(try Self.seconds(from: first, to: paying) > 540)
             let repeated = try await service.send(.POST, first.path() + "/extend", as: buyer, key: "1", body: Self.hour)
             #expect(repeated.status == 200, "\(repeated.text)")
 
+            for more in [TestService.posters(4), #"{"lines":[{"item":"concert","seat":"A1"}]}"#] {
+                #expect(
+                    try await service.send(.POST, first.path() + "/change", as: buyer, key: "2", body: more).status
+                        == 403)
+            }
             let changed = try await service.send(
                 .POST, first.path() + "/change", as: buyer, key: "2", body: TestService.posters(2))
             for key in ["3", nil] {

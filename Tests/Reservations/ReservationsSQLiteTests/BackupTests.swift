@@ -156,10 +156,23 @@ struct BackupTests {
             try files.createSymbolicLink(atPath: link, withDestinationPath: "shop.db")
             try await withOpen(link) { try await $0.backup(to: backup) }
             let kept = try #require(try await SQLiteReservationStore.restore(link, from: backup))
-            _ = try await SQLiteReservationStore.restore("\(folder)/new.db", from: backup)
-            for path in [backup, kept, "\(folder)/new.db"] {
+            for path in [backup, kept] {
                 #expect(try files.attributesOfItem(atPath: path)[.posixPermissions] as? Int == mode, "\(path)")
             }
+        }
+    }
+
+    @Test(
+        "A store that a restore creates is as private as its backup, and never open to all",
+        arguments: [(0o400, 0o077), (0o777, 0o111)])
+    func newStore(mode: Int, absent: Int) async throws {
+        try await withTemporaryDirectory { folder in
+            let (files, backup, path) = (FileManager.default, "\(folder)/backup.db", "\(folder)/new.db")
+            try await withOpen("\(folder)/shop.db") { try await $0.backup(to: backup) }
+            try files.setAttributes([.posixPermissions: mode], ofItemAtPath: backup)
+            _ = try await SQLiteReservationStore.restore(path, from: backup)
+            let found = try #require(try files.attributesOfItem(atPath: path)[.posixPermissions] as? Int)
+            #expect(found & 0o600 == 0o600 && found & (absent | 0o002) == 0)
         }
     }
 }

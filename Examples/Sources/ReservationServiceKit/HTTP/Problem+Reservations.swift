@@ -94,6 +94,15 @@ extension Problem {
         }
     }
 
+    /// The problem for a visitor who adds to a hold that lasts longer than a visitor's may.
+    static var extendedByBackend: Problem {
+        Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
+            language == .korean
+                ? "예약 시간이 연장된 장바구니에는 더 담을 수 없습니다. 주문을 마치거나 장바구니를 비워 주세요."
+                : "Nothing can be added to a cart that is held for this long. Please finish your order, or empty the cart."
+        }
+    }
+
     /// The problem for a buyer who tries to exchange. Only the shop knows whether the new units cost the same.
     static var exchangeLeftToBackend: Problem {
         Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in

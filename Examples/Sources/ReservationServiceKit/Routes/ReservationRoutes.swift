@@ -130,11 +130,13 @@ struct ReservationRoutes {
     }
 
     private func change(_ request: Request, _ context: ShopContext) async throws -> Response {
-        if try !context.requireCaller().isBackend { try visitors.requireRightToHold() }
+        let isVisitor: Bool = try !context.requireCaller().isBackend
+        if isVisitor { try visitors.requireRightToHold() }
         return try await one(request, context) { id, holder, _ in
             let key = try request.requiredKey.text
             let body = try await request.decoded(LinesRequest.self, upTo: shop.settings.limits.bodyBytes)
-            let lines = try await shop.cart(body.lines, ofVisitor: !context.requireCaller().isBackend)
+            let lines = try await shop.cart(body.lines, ofVisitor: isVisitor)
+            if isVisitor { try await visitors.checkChange(of: id, to: lines, for: holder) }
             return try await shop.service.orders.change(id, to: lines, for: holder, key: key)
         }
     }

@@ -23,11 +23,25 @@ struct VisitorLimits {
         )
     }
 
+    /// New units would get the expiry that the backend has granted for others.
+    func checkChange(of id: ReservationID, to lines: [Line], for holder: String) async throws {
+        let order: Order = try await shop.service.orders.get(id, for: holder)
+        let hold: Reservation = order.current
+        guard hold.id == id, hold.state == .held, hold.expiresAt > deadline(of: order) + 1 else { return }
+        let held: [Bucket: Int] = Dictionary(hold.lines.map { ($0.bucket, $0.quantity) }, uniquingKeysWith: +)
+        let wanted: Cart = try Cart(merging: lines, limits: shop.settings.reservations.limits)
+        guard wanted.lines.allSatisfy({ $0.quantity <= held[$0.bucket] ?? 0 }) else { throw Problem.extendedByBackend }
+    }
+
+    /// The time counts from the order's first hold, or a change of the cart would start it again.
+    private func deadline(of order: Order) -> Date {
+        order.placedAt + shop.settings.hold * Self.totalFactor / .seconds(1)
+    }
+
     func extend(_ id: ReservationID, for holder: String, ttl: Duration?, key: String?) async throws -> Reservation {
         try requireRightToHold()
-        // The time counts from the order's first hold, or a change of the cart would start it again.
         let order: Order = try await shop.service.orders.get(id, for: holder)
-        let deadline: Date = order.placedAt + shop.settings.hold * Self.totalFactor / .seconds(1)
+        let deadline: Date = deadline(of: order)
         let hold: Reservation = order.current
         var refusal: ReservationError?
         if hold.id == id, hold.state == .held, .seconds(deadline.timeIntervalSince(hold.expiresAt)) < Self.transit * 2 {

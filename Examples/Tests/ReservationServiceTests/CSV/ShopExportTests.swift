@@ -97,4 +97,35 @@ struct ShopExportTests {
                 try await shop.causes("item,night,capacity\nroom,\(night),1").first?.contains("2000 to 2199") == true)
         }
     }
+
+    @Test("A later night that is already stored can be withdrawn")
+    func storedNight() async throws {
+        let shop = try await TestShop("item,night,capacity\nroom,2031-03-25,1")
+        try await shop.service.restock(.night("room", "2301-03-25"), by: 1, actor: "test", key: "1")
+        try await shop.load("item,night,capacity\nroom,2301-03-25,0")
+        #expect(try await shop.service.availability(of: "room").map(\.capacity) == [1, 0])
+    }
+
+    @Test("The status of one night does not hide its row")
+    func archivedNight() async throws {
+        let shop = try await TestShop("item,night,capacity\nroom,2031-03-04,5\nroom,2031-03-05,5")
+        try await shop.load("item,night,capacity,status\nroom,2031-03-04,5,active\nroom,2031-03-05,0,archived")
+        #expect(try await shop.service.availability(of: "room").map(\.capacity) == [5, 0])
+    }
+
+    @Test("The variants of a draft are skipped even if the column that links them is imported")
+    func mappedLink() async throws {
+        let shop = try await TestShop()
+        try await shop.load("Handle,item,on_hand,Status\nd,d1,1,draft\nd,d2,1,", columns: [.name: "Handle"])
+        try await shop.load("ID,on_hand,Published,Parent\n1,1,-1,\n2,1,1,id:1", columns: [.item: "ID"])
+        #expect(try await items(of: shop).isEmpty)
+    }
+
+    @Test("Two stray quotes do not swallow a row, although a quoted cell may have tabs and line breaks")
+    func swallowedRow() async throws {
+        let causes = try await TestShop().causes(
+            "item\tname\tcapacity\npan\t\"Chef pan\t5\nlid\tLid 9\"\t7\npot\tPot 12\" wide\t3")
+        #expect(causes.count == 1 && causes[0].hasPrefix("row 2: a cell begins with a quote"), "\(causes)")
+        try await TestShop().load("item\tdescription\tcapacity\npan\t\"<ul>\n\t<li>Steel\"\t5")
+    }
 }

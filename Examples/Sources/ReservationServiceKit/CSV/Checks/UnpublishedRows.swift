@@ -5,10 +5,11 @@ enum UnpublishedRows {
         "status": ["draft", "archived"], "published": ["-1", "'-1", "0"],
     ]
 
+    static func reads(_ title: String) -> Bool { states[CellText.folded(title)] != nil }
+
     static func numbers(in table: StockTable) -> Set<Int> {
-        let positions: [String: Int] = Dictionary(table.header.unread.map { (CellText.folded($1.text), $0) }) {
-            first, _ in first
-        }
+        let titles: [String] = table.header.titles.map(CellText.folded)
+        let positions: [String: Int] = Dictionary(zip(titles, titles.indices), uniquingKeysWith: min)
         let marked: [StockTable.Row] = states.flatMap { title, words in
             positions[title].map { position in table.rows.filter { words.contains(CellText.folded($0[position])) } }
                 ?? []

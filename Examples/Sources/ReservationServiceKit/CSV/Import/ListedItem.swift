@@ -2,6 +2,9 @@ import Reservations
 
 /// The rows of one item, which must agree with each other, with their seats spelled as in the store.
 struct ListedItem {
+    /// Sales windows have the same limit.
+    private static let firstYearTooLate: String = "2200"
+
     let id: String
     let kind: Bucket.Kind
     let firstRow: Int
@@ -18,6 +21,7 @@ struct ListedItem {
             .seat, stored: stored.map(\.bucket.label), cells: listed.map(\.bucket.label),
             allowsSimilar: allowsSimilarIDs)
         var firstRows = [Bucket: Int](minimumCapacity: listed.count)
+        lazy var storedBuckets: Set<Bucket> = Set(stored.map(\.bucket))
         rows.reserveCapacity(listed.count)
         for var row in listed where hasSameKind(row, refusal: &refusal) {
             addTerms(of: row, refusal: &refusal)
@@ -32,6 +36,10 @@ struct ListedItem {
             if kind == .seat, !seats.isStored(seat) {
                 if let doubt = row.doubts[.seat] { refusal.addGuess(row: row.number, .seat, doubt) }
                 if let flaw = seats.flaw(of: seat, row: row.number) { refusal.add(row: row.number, .seat, flaw) }
+            }
+            if kind == .night, row.bucket.night >= Self.firstYearTooLate, !storedBuckets.contains(row.bucket) {
+                refusal.add(
+                    row: row.number, .night, "\(row.bucket.night) is not in the years 2000 to 2199: correct the year")
             }
             firstRows[row.bucket] = row.number
             rows.append(row)

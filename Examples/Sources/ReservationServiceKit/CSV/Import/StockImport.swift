@@ -76,13 +76,10 @@ package struct StockImport {
         let listed: [String: [StockRow]] = Dictionary(grouping: file.rows) { items.id(in: $0.bucket.item) }
         var groups: [String: [StockRow]] = listed
         for (id, rows) in listed where !file.unpublished.isEmpty {
-            // An archived product may have the id of its successor.
             let published: [StockRow] = rows.filter { !file.unpublished.contains($0.number) }
-            if !published.isEmpty {
-                groups[id] = published
-            } else if !items.isStored(id) {
-                groups[id] = nil
-            }
+            if published.isEmpty, !items.isStored(id) { groups[id] = nil }
+            // An archived product may have the id of its successor.
+            if published.first?.bucket.kind == .counted { groups[id] = published }
         }
         let ids: [String] = groups.keys.filter(items.isStored)
         let reader: BulkReader = BulkReader(service)

@@ -7,6 +7,8 @@ struct CSVReader {
         var cells: [String] = []
         /// A mistake in the record's quotes, if any.
         var flaw: String?
+        /// Whether a quoted cell has both a tab and a line break, as it would if it had swallowed a row of a file with tabs.
+        var spansRows: Bool = false
     }
 
     /// A longer cell is neither tidied nor parsed, because some of that takes quadratic time.
@@ -17,6 +19,8 @@ struct CSVReader {
 
     private var rest: ArraySlice<UInt8>
     private let separator: UInt8
+    /// Whether a quote was read as text.
+    private(set) var hasStrayQuotes: Bool = false
 
     init(_ bytes: ArraySlice<UInt8>, separator: UInt8) {
         rest = bytes
@@ -33,7 +37,11 @@ struct CSVReader {
         guard !rest.isEmpty else { return nil }
         var record = Record()
         while true {
-            record.cells.append(Self.tidy(readCell(flaw: &record.flaw)))
+            let cell: String = readCell(flaw: &record.flaw)
+            if separator == 0x09, cell.utf8.contains(0x09), cell.utf8.contains(where: { $0 == 0x0A || $0 == 0x0D }) {
+                record.spansRows = true
+            }
+            record.cells.append(Self.tidy(cell))
             let end = rest.popFirst()
             if end == separator { continue }
             if end == 0x0D, rest.first == 0x0A { rest.removeFirst() }
@@ -72,11 +80,12 @@ struct CSVReader {
     private mutating func readStrayQuotes(from cell: ArraySlice<UInt8>, _ predicate: String, flaw: inout String?)
         -> String
     {
-        guard separator == UInt8(ascii: "\t") else {
+        guard separator == 0x09 else {
             flaw = "a quote (\") \(predicate): \(Self.advice)"
             return ""
         }
         rest = cell
+        hasStrayQuotes = true
         return readPlain(stoppingAtQuote: false)
     }
 

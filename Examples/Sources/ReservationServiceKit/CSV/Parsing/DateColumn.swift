@@ -7,10 +7,10 @@ package enum DateOrder: String, CaseIterable, Sendable {
 
 /// Reads the dates of one column, as their midnights in UTC.
 struct DateColumn {
-    /// From 2000 to 2199, the last year of a sales window. A formatter reads `4/3/31` as the year 4, and Excel turns a
-    /// typed 31 into 1931.
+    /// From 2000 to 2999. A formatter reads `4/3/31` as the year 4, and Excel turns a typed 31 into 1931. Years after
+    /// 2199 are refused later, because a store may already have such a night.
     static let years: Range<Date> =
-        Date(timeIntervalSince1970: 946_684_800)..<Date(timeIntervalSince1970: 7_258_118_400)
+        Date(timeIntervalSince1970: 946_684_800)..<Date(timeIntervalSince1970: 32_503_680_000)
 
     private static let certain: [String] = [
         "y M d", "d MMM y", "d MMMM y", "MMM d y", "MMMM d y", "y MMM d", "yyyyMMdd",

@@ -44,7 +44,9 @@ package struct StockFile {
         nearMisses = NearMiss.all(in: table, decimalMark: decimalMark)
         unavailable = UnavailableSeats(table)
         unpublished = asWritten ? [] : UnpublishedRows.numbers(in: table)
-        if case let ignored = header.ignored, !ignored.isEmpty {
+        var ignored: [String] = header.ignored
+        if !unpublished.isEmpty { ignored.removeAll(where: UnpublishedRows.reads) }
+        if !ignored.isEmpty {
             notes.append("Ignored the column\(ignored.count == 1 ? "" : "s") \(StockHeader.list(ignored)).")
         }
         notes += reader.notes + nearMisses.prefix(20).map { "Warning: \($0.sentence)." } + unavailable.warnings

@@ -39,7 +39,9 @@ struct StockTable {
         guard header.isUsable else { throw refusal }
         if lines >= StockFile.progressStep { progress("Reading \(lines) lines") }
         var reader = CSVReader(bytes[start.offset...], separator: start.separator)
+        var spanning: [Int] = []
         for (number, record) in zip(headerRow..., AnyIterator { reader.next() }) {
+            if record.spansRows { spanning.append(number) }
             if let flaw = record.flaw {
                 refusal.add(row: number, flaw)
             } else if record.cells.contains(where: { !$0.isEmpty }), record.cells != header.titles,
@@ -49,6 +51,12 @@ struct StockTable {
                 add(record.cells, asRow: number)
             }
             guard rows.count <= Inventory.maximumLevels else { throw tooLong }
+        }
+        for number in spanning where reader.hasStrayQuotes {
+            refusal.add(
+                row: number,
+                "a cell begins with a quote (\") that is closed only in a later line, but other quotes in this file "
+                    + "are text: remove that quote")
         }
         if rows.isEmpty, refusal.isEmpty { throw ImportRefusal(row: headerRow, "there are no rows below this header") }
     }

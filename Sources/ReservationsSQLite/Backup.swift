@@ -12,7 +12,7 @@ enum Backup {
     static func write(_ source: some DatabaseReader, to path: String) throws {
         let files = FileManager.default
         // SQLite would treat an existing `-wal` or `-journal` file as part of the copy.
-        if let taken = [path, path + "-wal", path + "-journal"].first(where: files.fileExists) {
+        if let taken = [path, path + "-wal", path + "-journal"].first(where: isTaken) {
             throw StoreError(
                 .misconfigured,
                 "\(taken) already exists and will not be overwritten: choose another name for the backup.")
@@ -41,6 +41,10 @@ enum Backup {
     ///
     /// - Returns: the path of a copy of the replaced database, or `nil` if it had no tables.
     static func restore(_ path: String, from backup: String) throws -> String? {
+        guard Set([path, backup].map { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path }).count == 2 else {
+            throw StoreError(
+                .misconfigured, "Nothing was restored, because \(backup) is the store itself. Name a backup.")
+        }
         let source = try checked(backup)
         do {
             let isNew: Bool = !FileManager.default.fileExists(atPath: path)
@@ -70,6 +74,11 @@ enum Backup {
         }
     }
 
+    /// Unlike `fileExists`, this also finds a symbolic link that leads nowhere.
+    private static func isTaken(_ path: String) -> Bool {
+        (try? FileManager.default.attributesOfItem(atPath: path)) != nil
+    }
+
     /// A symbolic link has a mode of its own, which is 777.
     private static func mode(of path: String) -> mode_t {
         var status = stat()
@@ -78,7 +87,7 @@ enum Backup {
 
     private static func unusedName(beside path: String) -> String {
         var number: Int = 1
-        while FileManager.default.fileExists(atPath: "\(path).replaced-\(number)") { number += 1 }
+        while isTaken("\(path).replaced-\(number)") { number += 1 }
         return "\(path).replaced-\(number)"
     }
 

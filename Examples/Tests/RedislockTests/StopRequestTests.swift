@@ -23,6 +23,19 @@
         }
 
         @Test(
+            "Under a nested redislock, its command decides what a HUP means",
+            arguments: [("''", 0), (":", 129)] as [(String, Int32)])
+        func nested(trap: String, status: Int32) async throws {
+            try await JobLock.with { job in
+                let inner = "trap \(trap) HUP; kill -HUP $OUTER; \(Self.catchUp.replacing("PPID", with: "OUTER"))"
+                let line =
+                    #"OUTER=$PPID exec '\#(Tool.path)' run --key inner \#(Tool.patience) -c "\#(inner.replacing("$", with: #"\$"#))""#
+                let result = try await job.run("--occurrence 1000", line)
+                #expect(result.status == status, "\(result)")
+            }
+        }
+
+        @Test(
             "A job that handles the request and exits with 0 has failed, and redislock tells what it has terminated",
             arguments: [("TERM", 143), ("HUP", 129)] as [(String, Int32)],
             [("", 76), (" --until-done", 0)] as [(String, Int32)])

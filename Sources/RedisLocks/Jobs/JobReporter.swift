@@ -94,7 +94,10 @@ struct JobReporter: Sendable {
         var metadata: Logger.Metadata = Self.metadata(occurrence)
         metadata["first_start"] = Self.text(firstStart)
         logger.notice(
-            "A job's occurrence is skipped, because it is earlier than the job's first start that Redis knows of",
+            """
+            A job's occurrence is skipped, because it is earlier than the job's first start. If its work is missing, call \
+            `repeatRun` with `force: true`
+            """,
             metadata: metadata)
     }
 

@@ -175,4 +175,22 @@ struct BackupTests {
             #expect(found & 0o600 == 0o600 && found & (absent | 0o002) == 0)
         }
     }
+
+    @Test(
+        "A backup onto a link that leads nowhere, and a restore from the store itself, are refused with their reasons")
+    func links() async throws {
+        try await withTemporaryDirectory { folder in
+            let (path, link) = ("\(folder)/shop.db", "\(folder)/link.db")
+            try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: "other.db")
+            let taken = await #expect(throws: StoreError.self) {
+                try await withOpen(path) { try await $0.backup(to: link) }
+            }
+            try FileManager.default.moveItem(atPath: path, toPath: "\(folder)/other.db")
+            let same = await #expect(throws: StoreError.self) {
+                try await SQLiteReservationStore.restore(link, from: "\(folder)/other.db")
+            }
+            #expect(
+                taken?.message.contains("already exists") == true && same?.message.contains("the store itself") == true)
+        }
+    }
 }

@@ -195,8 +195,7 @@ package final class Command: Sendable {
     var ignoresHangup: Bool {
         state.withLock { state in
             guard case .running(let pid) = state.phase else { return false }
-            var process = cspawn_process()
-            return cspawn_read_process(pid, &process) != 0 && process.ignores_hangup
+            return ProcessTree.now().ignoresHangup(pid)
         }
     }
 

@@ -60,4 +60,23 @@ struct ProcessTree {
         }
         return found
     }
+
+    /// A nested redislock only forwards the signal, so its command decides. That is its oldest child except for its
+    /// watchdog, which leads a session.
+    func ignoresHangup(_ pid: pid_t) -> Bool {
+        var process = cspawn_process()
+        guard cspawn_read_process(pid, &process) != 0 else { return false }
+        guard !process.ignores_hangup, Self.isRedislock(pid) else { return process.ignores_hangup }
+        let candidates: [Member] = children[pid, default: []].filter {
+            getsid($0.pid) != $0.pid || !Self.isRedislock($0.pid)
+        }
+        guard let command = candidates.min(by: { ($0.started, $0.pid) < ($1.started, $1.pid) }) else { return false }
+        return ignoresHangup(command.pid)
+    }
+
+    private static func isRedislock(_ pid: pid_t) -> Bool {
+        var (own, other) = (stat(), stat())
+        guard stat("/proc/self/exe", &own) == 0, stat("/proc/\(pid)/exe", &other) == 0 else { return false }
+        return (own.st_dev, own.st_ino) == (other.st_dev, other.st_ino)
+    }
 }

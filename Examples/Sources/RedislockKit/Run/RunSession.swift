@@ -174,6 +174,11 @@ package final class RunSession: Sendable {
                         let result = report(
                             outcome, isKept && notReleased?.code.leaseLossReason != nil ? nil : notReleased, loss: loss)
                         if result.status == .leaseLost { terminal?.restore() }
+                        if case .interrupted = outcome, grant != nil, request.mode.guarantee == .atMostOnce {
+                            BackgroundLog.complain(
+                                "the run of \(request.key) counts as failed, because it was already recorded; use redislock forget to repeat it"
+                            )
+                        }
                         guard result.status == .success, request.mode.guarantee != nil,
                             let signal = machine.endingSignal
                         else { return result }

@@ -46,7 +46,7 @@ struct VisitorLimits {
         var refusal: ReservationError?
         if hold.id == id, hold.state == .held, .seconds(deadline.timeIntervalSince(hold.expiresAt)) < Self.transit * 2 {
             refusal = ReservationError(
-                .extensionLimit(hardDeadline: min(deadline, hold.hardDeadline)),
+                .extensionLimit(hardDeadline: hold.expiresAt),
                 "Reservation \(id) is already held for as long as a visitor may extend it.")
         }
         let left: Duration = .seconds(deadline.timeIntervalSince(shop.observer.clock.now)) - Self.transit

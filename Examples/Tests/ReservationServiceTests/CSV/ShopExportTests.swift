@@ -123,9 +123,27 @@ struct ShopExportTests {
 
     @Test("Two stray quotes do not swallow a row, although a quoted cell may have tabs and line breaks")
     func swallowedRow() async throws {
-        let causes = try await TestShop().causes(
-            "item\tname\tcapacity\npan\t\"Chef pan\t5\nlid\tLid 9\"\t7\npot\tPot 12\" wide\t3")
-        #expect(causes.count == 1 && causes[0].hasPrefix("row 2: a cell begins with a quote"), "\(causes)")
+        for rest in ["lid\tLid 9\"\t7", "mid\tMid\t1\r\nlid\tLid 9\"\t7", "lid\"\t7\npot\tPot 12\" wide\t3"] {
+            let causes = try await TestShop().causes("item\tname\tcapacity\npan\t\"Chef pan\t5\n\(rest)")
+            #expect(causes.count == 1 && causes[0].hasPrefix("row 2: a cell begins with a quote"), "\(causes)")
+        }
         try await TestShop().load("item\tdescription\tcapacity\npan\t\"<ul>\n\t<li>Steel\"\t5")
+    }
+
+    @Test("Publishing a draft adds it, and does not apply the file's other counts again", arguments: [false, true])
+    func publishedLater(asWritten: Bool) async throws {
+        let file = "item,on_hand,Status\nmug,5,active\ncap,3,draft"
+        let shop = try await TestShop(file)
+        try await shop.buy(2, of: "mug")
+        let later = asWritten ? file : file.replacing("draft", with: "active")
+        for outcome in ["Imported", "Nothing to change"] {
+            let report = try await shop.load(later, asWritten: asWritten)
+            #expect(
+                report.last?.hasPrefix(outcome) == true && report.contains { $0.hasPrefix("Skipped on_hand") },
+                "\(report)")
+            #expect(try await shop.service.inventory.totals(of: ["mug", "cap"]).map(\.available) == [3, 3])
+        }
+        try await shop.load(later, options: .init(countsAgain: true), asWritten: asWritten)
+        #expect(try await shop.service.inventory.totals(of: ["mug"]).map(\.available) == [5])
     }
 }

@@ -3,23 +3,29 @@ import Reservations
 /// The arguments that an import passes to the library, and the translation of the results back to the file's rows.
 struct ImportPlan {
     private let updates: [ItemUpdate]
-    private let unpublishedItems: Int
+    /// The rows of the new items that are skipped because they are unpublished.
+    private let unpublished: [String: [StockRow]]
+    /// Whether the counts were imported before, when other items were skipped. They then apply only to new items.
+    private let repeatsCounts: Bool
     private(set) var counts: [StockCount] = []
     private(set) var levels: [StockLevel] = []
     private(set) var terms: [ItemTerms] = []
     /// The file's row for each element of the three lists above, keyed by the list's name in the library's errors.
     private var rows: [Substring: [StockRow]] = [:]
 
-    init(_ updates: [ItemUpdate], unpublishedItems: Int = 0) {
+    init(_ updates: [ItemUpdate], unpublished: [String: [StockRow]], repeatsCounts: Bool = false) {
         self.updates = updates
-        self.unpublishedItems = unpublishedItems
+        self.unpublished = unpublished
+        self.repeatsCounts = repeatsCounts
         let locations = Dictionary(updates.flatMap { Array($0.layout.locations) }) { first, _ in first }
-        for row in updates.flatMap(\.item.rows) {
+        for row in updates.flatMap({
+            repeatsCounts && !$0.isNew ? $0.item.rows.filter { $0.count == nil } : $0.item.rows
+        }) {
             switch row.units {
-            case .onHand(let count):
+            case .onHand(let count) where !repeatsCounts:
                 counts.append(StockCount(row.bucket.item, onHand: count))
                 rows["counts", default: []].append(row)
-            case .capacity(let capacity):
+            case .capacity(let capacity), .onHand(let capacity):
                 levels.append(StockLevel(row.bucket, capacity: capacity, at: locations[row.bucket]))
                 rows["levels", default: []].append(row)
             case nil: break
@@ -36,15 +42,21 @@ struct ImportPlan {
     /// Whether the store had all the file's capacities, terms and locations when it was read.
     var isInEffect: Bool {
         terms.isEmpty
-            && updates.allSatisfy { $0.withdrawals.isEmpty && $0.expectedChanges(appliesCounts: true).isEmpty }
+            && updates.allSatisfy {
+                $0.withdrawals.isEmpty && $0.expectedChanges(appliesCounts: !repeatsCounts || $0.isNew).isEmpty
+            }
     }
 
     var closing: [ItemUpdate] { updates.filter(\.closes) }
 
-    /// The idempotency key depends on the counts alone. Saving the file again, sorting it or correcting a name makes no new count.
+    /// The idempotency key depends on the counts alone. Saving the file again, sorting it, or changing a name or a
+    /// status makes no new count.
     /// Stores keep these keys for good, so the text must not change.
     var countKey: String {
-        let lines = counts.sorted { $0.bucket < $1.bucket }.map { "\($0.bucket.item)\t\($0.onHand)\n" }
+        let skipped: [StockCount] = unpublished.flatMap { id, rows in
+            rows.compactMap(\.count).sorted().map { StockCount(id, onHand: $0) }
+        }
+        let lines = (counts + skipped).sorted { $0.bucket < $1.bucket }.map { "\($0.bucket.item)\t\($0.onHand)\n" }
         return "import-" + shortDigest(of: lines.joined())
     }
 
@@ -60,12 +72,13 @@ struct ImportPlan {
             first
         }
         var lines = updates.flatMap { $0.report(byItem[$0.item.id] ?? [], available: available[$0.item.id]) }
-        if unpublishedItems > 0 {
+        if !unpublished.isEmpty {
             lines.append(
-                "Skipped \(unpublishedItems) new item\(unpublishedItems == 1 ? "" : "s") with the status draft, archived or "
-                    + "private. To put such items on sale, pass --as-written.")
+                "Skipped \(unpublished.count) new item\(unpublished.count == 1 ? "" : "s") with the status draft, archived or "
+                    + "private: \(StockHeader.list(unpublished.keys.sorted())). To sell such an item, change its status."
+            )
         }
-        if result.isRepetition {
+        if result.isRepetition || repeatsCounts {
             lines.append(
                 "Skipped on_hand: the same counts were imported before. If they are correct today, for example "
                     + "because you have counted again or are undoing a mistake, pass --count-again."

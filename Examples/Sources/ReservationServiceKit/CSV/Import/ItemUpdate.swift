@@ -51,6 +51,8 @@ struct ItemUpdate {
         return isNew && item.rows.contains(where: \.isClosed)
     }
 
+    var isNew: Bool { stored.isEmpty }
+
     /// The bucket that must be created before the item can be closed.
     var placeholder: StockLevel? { stored.isEmpty ? StockLevel(item.rows[0].bucket, capacity: 0) : nil }
 

@@ -44,12 +44,17 @@ package struct StockImport {
         while true {
             if isLarge { progress("Comparing \(file.rows.count) rows with the store") }
             let (updates, unpublished) = try await compare()
-            let plan = ImportPlan(updates, unpublishedItems: unpublished)
+            var plan = ImportPlan(updates, unpublished: unpublished)
             comparisons += 1
             if isLarge, !dryRun { progress("Writing, in one transaction") }
             try await beforeWriting()
             do throws(ReservationError) {
-                return plan.report(try await apply(plan, dryRun: dryRun), isDryRun: dryRun)
+                do throws(ReservationError) {
+                    return plan.report(try await apply(plan, dryRun: dryRun), isDryRun: dryRun)
+                } catch  where error.code == .idempotencyKeyReused {
+                    plan = ImportPlan(updates, unpublished: unpublished, repeatsCounts: true)
+                    return plan.report(try await apply(plan, dryRun: dryRun), isDryRun: dryRun)
+                }
             } catch {
                 guard case .invalidRequest(let flaws) = error.code,
                     flaws.contains(where: { $0.pointer.hasSuffix("/ifUnchanged") })
@@ -64,8 +69,10 @@ package struct StockImport {
         }
     }
 
-    /// Also returns the number of new items that are skipped because they are unpublished.
-    private func compare(hasSwept: Bool = false) async throws -> (updates: [ItemUpdate], unpublished: Int) {
+    /// Also returns the rows of the new items that are skipped because they are unpublished.
+    private func compare(hasSwept: Bool = false) async throws -> (
+        updates: [ItemUpdate], unpublished: [String: [StockRow]]
+    ) {
         let stored = try await StoredItems(store, service)
         // A verbatim export writes the id '10452 just as Shopify writes 10452.
         var items = IDMatcher(
@@ -81,6 +88,7 @@ package struct StockImport {
             // An archived product may have the id of its successor.
             if published.first?.bucket.kind == .counted { groups[id] = published }
         }
+        let unpublished: [String: [StockRow]] = listed.filter { groups[$0.key] == nil }
         let ids: [String] = groups.keys.filter(items.isStored)
         let reader: BulkReader = BulkReader(service)
         let storedBuckets: [String: [BucketState]] = Dictionary(
@@ -117,7 +125,9 @@ package struct StockImport {
             return try await compare(hasSwept: true)
         }
         let falling: [ItemUpdate] = updates.filter { $0.countChange < 0 }
-        if let first = falling.first, !options.countsAgain, try await wasApplied(ImportPlan(updates)) {
+        if let first = falling.first, !options.countsAgain,
+            try await wasApplied(ImportPlan(updates, unpublished: unpublished))
+        {
             // List the rising counts early, because a long refusal is truncated and they would put sold units on sale.
             let rising: [ItemUpdate] = updates.filter { $0.countChange > 0 }
             for update in [first] + rising + falling.dropFirst() { update.refuseRepeatedCount(refusal: &refusal) }
@@ -125,7 +135,7 @@ package struct StockImport {
             for update in updates { update.checkCount(refusal: &refusal) }
         }
         try refusal.throwIfAny()
-        return (updates, listed.count - groups.count)
+        return (updates, unpublished)
     }
 
     private func wasApplied(_ plan: ImportPlan) async throws(ReservationError) -> Bool {
@@ -133,6 +143,8 @@ package struct StockImport {
             return try await service.inventory.count(plan.counts, actor: "import", key: plan.countKey, dryRun: true)
                 .isRepetition
         } catch {
+            // The file had the same counts when other items were skipped.
+            if error.code == .idempotencyKeyReused { return true }
             // These errors mean that the counts are new, because a repetition is never refused for its numbers.
             switch error.code {
             case .capacityBelowCommitments, .invalidRequest: return false

@@ -7,8 +7,8 @@ struct CSVReader {
         var cells: [String] = []
         /// A mistake in the record's quotes, if any.
         var flaw: String?
-        /// Whether a quoted cell has both a tab and a line break, as it would if it had swallowed a row of a file with tabs.
-        var spansRows: Bool = false
+        /// The tabs of a quoted cell that has several lines, in a file with tabs. Such a cell may have swallowed rows.
+        var quotedTabs: Int = 0
     }
 
     /// A longer cell is neither tidied nor parsed, because some of that takes quadratic time.
@@ -38,8 +38,8 @@ struct CSVReader {
         var record = Record()
         while true {
             let cell: String = readCell(flaw: &record.flaw)
-            if separator == 0x09, cell.utf8.contains(0x09), cell.utf8.contains(where: { $0 == 0x0A || $0 == 0x0D }) {
-                record.spansRows = true
+            if separator == 0x09, cell.utf8.contains(where: { $0 == 0x0A || $0 == 0x0D }) {
+                record.quotedTabs += cell.utf8.count { $0 == 0x09 }
             }
             record.cells.append(Self.tidy(cell))
             let end = rest.popFirst()

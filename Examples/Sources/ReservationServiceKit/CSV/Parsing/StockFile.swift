@@ -35,12 +35,11 @@ package struct StockFile {
             throw ImportRefusal("the file is larger than \(Self.maximumBytes >> 20) MiB: split it into several files")
         }
         let text: String = try SavedText.read(bytes, encoding: encoding)
-        let table = try StockTable(text, mapping: columns, item: item, progress: progress)
+        let table = try StockTable(text, mapping: columns, item: item, asWritten: asWritten, progress: progress)
         var reader = StockRowReader(table, dateOrder: dateOrder, timeZone: timeZone, decimalMark: decimalMark)
         header = table.header
         headerRow = table.headerRow
         refusal = table.refusal
-        refusal.takesRowsAsWritten = asWritten
         nearMisses = NearMiss.all(in: table, decimalMark: decimalMark)
         unavailable = UnavailableSeats(table)
         unpublished = asWritten ? [] : UnpublishedRows.numbers(in: table)

@@ -48,6 +48,9 @@ struct StockRow {
     /// Whether an export says that the item is closed.
     let isClosed: Bool
 
+    /// The cell `on_hand`.
+    var count: Int? { if case .onHand(let count) = units { count } else { nil } }
+
     /// The columns that apply to the whole item.
     static let termColumns: [StockColumn] = [.name, .limit, .strategy, .opens, .closes]
 }

@@ -22,8 +22,10 @@ struct StockTable {
     private(set) var refusal = ImportRefusal()
 
     /// Throws only if the rows cannot be checked at all.
-    init(_ text: String, mapping: StockHeader.Mapping, item: String?, progress: (String) -> Void) throws(ImportRefusal)
+    init(_ text: String, mapping: StockHeader.Mapping, item: String?, asWritten: Bool, progress: (String) -> Void)
+        throws(ImportRefusal)
     {
+        refusal.takesRowsAsWritten = asWritten
         let bytes = Array(text.utf8)
         let lines = Self.filledLines(in: bytes)
         guard lines > 0 else { throw ImportRefusal("the file is empty") }
@@ -39,9 +41,9 @@ struct StockTable {
         guard header.isUsable else { throw refusal }
         if lines >= StockFile.progressStep { progress("Reading \(lines) lines") }
         var reader = CSVReader(bytes[start.offset...], separator: start.separator)
-        var spanning: [Int] = []
+        var spanning: [(row: Int, tabs: Int)] = []
         for (number, record) in zip(headerRow..., AnyIterator { reader.next() }) {
-            if record.spansRows { spanning.append(number) }
+            if record.quotedTabs > 0 { spanning.append((number, record.quotedTabs)) }
             if let flaw = record.flaw {
                 refusal.add(row: number, flaw)
             } else if record.cells.contains(where: { !$0.isEmpty }), record.cells != header.titles,
@@ -52,11 +54,11 @@ struct StockTable {
             }
             guard rows.count <= Inventory.maximumLevels else { throw tooLong }
         }
-        for number in spanning where reader.hasStrayQuotes {
-            refusal.add(
-                row: number,
-                "a cell begins with a quote (\") that is closed only in a later line, but other quotes in this file "
-                    + "are text: remove that quote")
+        for (number, tabs) in spanning where reader.hasStrayQuotes || tabs.isMultiple(of: header.titles.count - 1) {
+            refusal.addGuess(
+                row: number, nil,
+                "a cell begins with a quote (\") that is closed only in a later line, and so may include other rows: remove that quote"
+            )
         }
         if rows.isEmpty, refusal.isEmpty { throw ImportRefusal(row: headerRow, "there are no rows below this header") }
     }

@@ -1,4 +1,5 @@
 import CSpawn
+import Dispatch
 
 #if canImport(Darwin)
     import Darwin
@@ -75,6 +76,8 @@ package final class Command: Sendable {
     private let variables: [String]
     private let watchdog: Watchdog?
     private let state = OutlinedMutex(State())
+    /// The command may already run, and signal this process, before the state has its id.
+    private let spawning: DispatchGroup = DispatchGroup()
 
     /// - Parameter variables: Entries of the form `NAME=value`, which override this process's environment.
     package init(_ line: CommandLineBytes, variables: [String], watchdog: Watchdog? = nil) {
@@ -98,13 +101,18 @@ package final class Command: Sendable {
         onEnd: @escaping @Sendable (CommandEnd) -> Void,
         onFailure: @escaping @Sendable (Int32) -> Void
     ) {
+        spawning.enter()
         let error = Thread.start {
-            switch self.spawn(remaining) {
+            let result: Result<pid_t, SpawnError> = self.spawn(remaining)
+            self.spawning.leave()
+            switch result {
             case .failure(let error): onFailure(error.errno)
             case .success(let pid): self.reap(pid, onEnd)
             }
         }
-        if error != 0 { onFailure(error) }
+        guard error != 0 else { return }
+        spawning.leave()
+        onFailure(error)
     }
 
     /// Sends a signal to the command only, now or as soon as it has started. Does nothing if it has ended.
@@ -191,9 +199,10 @@ package final class Command: Sendable {
     /// How many of the command's descendants this process has terminated.
     var terminatedCount: Int { state.withLock { $0.terminated.count } }
 
-    /// Whether the command ignores SIGHUP at this moment, as it does under `nohup`.
+    /// Whether the command ignores SIGHUP at this moment, as it does under `nohup`. This waits for a start that is under way.
     var ignoresHangup: Bool {
-        state.withLock { state in
+        spawning.wait()
+        return state.withLock { state in
             guard case .running(let pid) = state.phase else { return false }
             return ProcessTree.now().ignoresHangup(pid)
         }

@@ -40,7 +40,7 @@ struct MessageTests {
         let unreachable: Set = [
             "maximumWaiters", "maximumNamesPerLock", "maximumCount", "maximumTime", "clientName",
             "shutdownGrace", "minimumValidity", "earlyWarning", "unsafePauseOnly", "unsafeOff", "restartGuard",
-            "takesLocks", "checkReady", "jobService", "dismissRun",
+            "takesLocks", "checkReady", "jobService", "dismissRun", "repeatRun",
         ]
         for setting in named.subtracting(unreachable) {
             #expect(Failure(.usage, "`\(setting)`").sentence.hasPrefix("--"), "\(setting)")

@@ -188,7 +188,7 @@ struct CommandTests {
         let http = WebClient()
         defer { http.close() }
         var events: (any AsyncIteratorProtocol)?
-        let status = try await serve(["--log-level", "critical"]) { url in
+        let status = try await serve(["--log-level", "critical", "--demo"]) { url in
             events = try TestService.events("\(url)/v1/items/poster/events", http).makeAsyncIterator()
             #expect(try await events?.next() != nil)
         }

@@ -96,7 +96,7 @@ struct EndTests {
                     handler.entries.contains { "\($0.message)".hasPrefix("A lease was dropped") }
                 }
             }
-            #expect(handler.entries.contains { $0.level == .notice })
+            #expect(handler.entries.contains { $0.level == .warning })
         }
     }
 }

@@ -14,7 +14,8 @@ struct ServiceTests {
     func firstStart(minute: Int) async throws {
         try await ServiceBed.with { bed, test in
             await bed.advance(by: .seconds(minute * 60))
-            async let _ = bed.locks.jobService("job", schedule: .daily(hour: 3, in: "UTC")) { test.note($1) }.run()
+            let schedule = RedisLocks.JobSchedule.daily(hour: 3, in: "UTC")
+            async let _ = bed.locks.jobService("job", schedule: schedule, guarantee: .untilDone) { test.note($1) }.run()
             await bed.advance(by: .seconds(1620 * 60 - minute * 60))
             #expect(test.started == (minute < 240 ? [180, 1620] : [1620]) && test.logged("service") == 1)
             #expect(test.logged(minute < 180 ? "2026-01-01T03:00:00Z" : "2026-01-02T03:00:00Z") == 1)

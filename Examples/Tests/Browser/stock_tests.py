@@ -115,7 +115,7 @@ class ConfirmedByTheShop(BrowserCase):
         self.seat(page, "1C").click()
         expect(page.locator(".notice")).to_contain_text("at most 2")
         [cart] = self.reservations("held")
-        expect(page.locator("#cart")).to_contain_text(cart["id"])
+        expect(page.locator("#cart")).to_contain_text(cart["orderId"])
         expect(page.get_by_role("button", name="Confirm")).to_have_count(0)
         self.service.ask("POST", f"/v1/admin/reservations/{cart['id']}/confirm", ADMIN, {"reason": "paid", "reference": "pay-17"})
         expect(page.locator(".order.booked")).to_contain_text("pay-17", timeout=60_000)

@@ -30,7 +30,7 @@ struct Demand: Sendable {
         return try await service.reserve(randomCart(), for: buyer, key: "click")
     }
 
-    private func randomItem() -> String { items[Int.random(in: items.indices)] }
+    func randomItem() -> String { items[Int.random(in: items.indices)] }
 
     private func randomCart() -> [Line] {
         if options.contains("stays") {

@@ -8,7 +8,7 @@ import ReservationsSQLite
 /// of calls that failed, and the peak memory in MiB. Each further line has the name and the value of another figure.
 ///
 /// Arguments: PostgreSQL's URL or SQLite's file, Redis' URL, a prefix for locks, the strategy, seconds, buyers, items,
-/// processes, and options. The options are `limit` for a limit per buyer, `confirm` or `pay` to sell each hold, `consume` to read the feed,
+/// processes, and options. The options are `limit` for a limit per buyer, the steps of ``Checkout``, `consume` to read the feed,
 /// `bystander` for a buyer of an unrelated item, `by-item` to leave that item under the default strategy, `guard` for the default restart guard,
 /// `zipf` for items of very unequal popularity, and `carts`, `stays` or `seats` for the kind of request.
 @main
@@ -165,17 +165,12 @@ struct Main {
     ) async throws -> Tally {
         var tally = Tally()
         while case let start = ContinuousClock.now, start < end {
-            do throws(ReservationError) {
+            do {
                 let hold = try await demand.buy(from: service)
-                tally.units += hold.lines.reduce(0) { $0 + $1.quantity }
-                if demand.options.contains("confirm") {
-                    _ = try await service.confirm(hold.id, for: hold.holder, key: "payment")
-                }
-                if demand.options.contains("pay") {
-                    _ = try await service.applyPayment("payment", to: hold.id, for: hold.holder)
-                }
+                tally.units += hold.units
+                try await Checkout(demand: demand, service: service, hold: hold).run(units: &tally.units)
                 tally.latencies.append(.now - start)
-            } catch {
+            } catch let error as ReservationError {
                 if error.code.httpStatus == 409, demand.stock[0].bucket.kind == .seat { break }
                 guard error.code.httpStatus == 503 else { throw error }
                 tally.failures += 1

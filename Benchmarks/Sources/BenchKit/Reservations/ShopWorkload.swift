@@ -40,7 +40,7 @@ struct ShopWorkload {
     }
 
     static let workload: Workload = Workload(
-        name: "shop", title: "Confirmed carts per second in several processes", nodes: 1, isDefault: false,
+        name: "shop", title: "Paid carts per second in several processes", nodes: 1, isDefault: false,
         isComparable: true
     ) { context in
         guard !context.options.clients.isEmpty else {
@@ -49,29 +49,44 @@ struct ShopWorkload {
         return try await ShopWorkload(name: "shop", context: context).run(ordinary)
     }
 
+    /// The manual's shop: each buyer pays with a closure, and one in ten first adds an item.
+    private static let shop: [String] = ["pay", "edit-some"]
+
+    /// Other things that buyers do with their holds.
+    private static let checkouts: [(title: String, options: [String])] = [
+        ("confirmed", ["confirm"]), ("never edited", ["pay"]), ("always edited", ["pay", "edit"]),
+        ("extended", ["pay", "extend"]), ("exchanged", ["pay", "edit-sale"]), ("returned", ["pay", "return"]),
+    ]
+
+    private static let otherCheckouts: [Situation] = checkouts.flatMap { title, options in
+        [
+            carts("\(title), 1 process", processes: 1, options: options, strategies: ["atomic"]),
+            carts("\(title), 4 processes", processes: 4, options: options, strategies: ["atomic"]),
+            carts("\(title), SQLite", processes: 1, options: options, strategies: ["atomic"], store: .sqlite),
+        ]
+    }
+
     private static let ordinary: [Situation] =
         [1, 2, 4, 8, 16].map { count in
             var situation: Situation = carts(
-                count == 1 ? "1 process" : "\(count) processes", processes: count, options: ["confirm"])
+                count == 1 ? "1 process" : "\(count) processes", processes: count, options: shop)
             situation.isCharted = true
             return situation
-        } + [
-            carts("4 processes", processes: 4, options: ["confirm"], strategies: ["pessimistic", "optimistic"]),
-            carts("1 process", processes: 1, options: ["confirm"], strategies: ["optimistic"]),
-            carts("16 processes", processes: 16, options: ["confirm"], strategies: ["optimistic"]),
-            carts("SQLite, 1 process", processes: 1, options: ["confirm"], store: .sqlite),
-            carts("pooler, 16 processes", processes: 16, options: ["confirm", "bystander"], store: .pooled),
+        } + otherCheckouts + [
+            carts("4 processes", processes: 4, options: shop, strategies: ["pessimistic", "optimistic"]),
+            carts("1 process", processes: 1, options: shop, strategies: ["optimistic"]),
+            carts("16 processes", processes: 16, options: shop, strategies: ["optimistic"]),
+            carts("SQLite, 1 process", processes: 1, options: shop, store: .sqlite),
+            carts("pooler, 16 processes", processes: 16, options: shop + ["bystander"], store: .pooled),
             Situation(
                 title: "one item, pooler, 16 processes", buyers: 512, items: 1, processes: 16, options: ["bystander"],
                 store: .pooled),
             Situation(
                 title: "only for the one item, pooler, 16 processes", buyers: 512, items: 1, processes: 16,
                 options: ["bystander", "by-item"], strategies: ["locked"], store: .pooled),
-            carts("sampled, 1 process", processes: 1, options: ["confirm"], strategies: ["atomic"], store: .sampled),
-            carts("sampled, 4 processes", processes: 4, options: ["confirm"], strategies: ["atomic"], store: .sampled),
-            carts("applyPayment, 4 processes", processes: 4, options: ["pay"], strategies: ["atomic"]),
-            carts(
-                "with a consumer, 4 processes", processes: 4, options: ["confirm", "consume"], strategies: ["atomic"]),
+            carts("sampled, 1 process", processes: 1, options: shop, strategies: ["atomic"], store: .sampled),
+            carts("sampled, 4 processes", processes: 4, options: shop, strategies: ["atomic"], store: .sampled),
+            carts("with a consumer, 4 processes", processes: 4, options: shop + ["consume"], strategies: ["atomic"]),
         ]
 
     private static let compared: [Situation] = [
@@ -90,6 +105,8 @@ struct ShopWorkload {
         carts("confirmed, 1 process", processes: 1, options: ["confirm"]),
         carts("confirmed, 4 processes", processes: 4, options: ["confirm"]),
         carts("confirmed, 16 processes", processes: 16, options: ["confirm"], strategies: ["atomic"]),
+        carts("edited and paid, 1 process", processes: 1, options: shop),
+        carts("edited and paid, 4 processes", processes: 4, options: shop),
         carts("five items blocked, 4 processes", processes: 4, store: .blocked),
         carts("SQLite, 1 process", processes: 1, store: .sqlite),
         Situation(title: "stays, 1 process", buyers: 512, items: 10, options: ["stays"]),

@@ -1,7 +1,7 @@
 /// Turns a caller's key into the stored keys of an edit, and stored keys back into their edit.
 ///
 /// A stored key points to one reservation. Its fingerprint tells whether the edit has created that reservation, ended it,
-/// or left it alone. Processes of 1.0.0 read the keys of returns and exchanges, so their form must not change.
+/// or left it alone. Stores keep the keys of returns and exchanges forever, so their form must not change.
 package struct EditKeys {
     /// The calls that share their keys.
     package enum Scope: Sendable {

@@ -112,7 +112,7 @@ BEGIN
     INTO written, existing
     FROM (SELECT x.m, (x.caller, x.key) IN (SELECT i.caller, i.key FROM inserted i) AS is_new FROM keyed x OFFSET 0) k;
 EXCEPTION WHEN lock_not_available THEN
-    IF cardinality(p_members) = 1 OR coalesce(current_setting('reservations.turn_wait', true), '') = '' THEN
+    IF cardinality(p_members) = 1 OR NOT takes_turn() THEN
         RETURN;
     END IF;
     -- Batches that take turns are not split, so one locked key would fail batch after batch. Leave out only its member.
@@ -133,8 +133,8 @@ $$;
 --   pessimistic   p_lock_timeout limits the wait for a lock
 --   optimistic    p_versions: a cart is held only if its buckets have not changed since they were read
 --   fenced        p_token: a cart is held only if its buckets have seen no greater token, and stores this token in them
--- Lock order: requests, holders, buckets. The turn comes before the buckets, and for 1.0.0 before all. Functions are
--- called in assignments, which avoids starting an executor for each call.
+-- Lock order: requests, holders, buckets. The turn comes before the buckets. Functions are called in assignments, which
+-- avoids starting an executor for each call.
 CREATE OR REPLACE FUNCTION claim_batch(
     p_ids uuid[], p_holders text[], p_ttls bigint[], p_totals bigint[], p_limits bigint[], p_firsts int[], p_lasts int[],
     p_callers text[], p_keys text[], p_operations text[], p_fingerprints text[],
@@ -173,9 +173,6 @@ BEGIN
     IF cardinality(undecided) = 0 THEN
         RETURN;
     END IF;
-    IF takes_turn_first() THEN
-        PERFORM take_turn();
-    END IF;
     -- A member is admitted only if no other request has its key.
     keys := lock_requests(undecided, p_ids, p_callers, p_keys, p_operations, p_fingerprints);
     FOREACH m IN ARRAY undecided LOOP
@@ -186,7 +183,7 @@ BEGIN
             outcomes[m] := 'again';
         END IF;
     END LOOP;
-    IF has_late_turn() AND array_position(outcomes, NULL) IS NOT NULL THEN
+    IF takes_turn() AND array_position(outcomes, NULL) IS NOT NULL THEN
         IF locks_last() AND p_token IS NULL AND p_versions IS NULL THEN
             result := claim_before_turn(
                 ids, holders, p_ttls, p_totals, p_limits, p_firsts, p_lasts, p_kinds, p_items, p_quantities, lines.buckets,

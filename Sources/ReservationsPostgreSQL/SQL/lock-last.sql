@@ -1,28 +1,25 @@
 -- Lets a batch do most of its work before its turn, while other batches do theirs. See docs/internals/architecture.md.
 -- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Like `request_turn`, but the batch locks its buckets as late as it can, except for those in p_obstructed. NULL stands
--- for all buckets.
+-- Like `skip_locked_rows`, but the batch first waits up to p_wait for its turn. Popular rows are nearly always locked
+-- by some batch, so batches that did not take turns would skip most of their members. The batch locks its buckets as
+-- late as it can, except for those in p_obstructed. NULL stands for all buckets.
 CREATE OR REPLACE FUNCTION request_late_turn(p_wait text, p_slow_transaction text, p_obstructed bigint[]) RETURNS void
     LANGUAGE plpgsql AS $$
 BEGIN
-    PERFORM request_turn(p_wait, p_slow_transaction), set_config('reservations.obstructed', coalesce(p_obstructed::text, ''), true),
-        set_config('reservations.obstacles', '', true), set_config('reservations.late_turn', 'on', true);
+    PERFORM skip_locked_rows(), set_config('reservations.turn_wait', p_wait, true),
+        set_config('reservations.slow_transaction', p_slow_transaction, true),
+        set_config('reservations.obstructed', coalesce(p_obstructed::text, ''), true), set_config('reservations.obstacles', '', true);
 END
 $$;
 
-CREATE OR REPLACE FUNCTION has_late_turn() RETURNS boolean LANGUAGE sql STABLE AS $$
-    SELECT coalesce(current_setting('reservations.late_turn', true) = 'on', false)
+CREATE OR REPLACE FUNCTION takes_turn() RETURNS boolean LANGUAGE sql STABLE AS $$
+    SELECT coalesce(current_setting('reservations.turn_wait', true) <> '', false)
 $$;
 
--- Whether a batch with a late turn may write reservations before that turn.
+-- Whether a batch may write reservations before its turn.
 CREATE OR REPLACE FUNCTION locks_last() RETURNS boolean LANGUAGE sql STABLE AS $$
     SELECT coalesce(current_setting('reservations.obstructed', true) <> '', false)
-$$;
-
--- True for the turns that processes of 1.0.0 request.
-CREATE OR REPLACE FUNCTION takes_turn_first() RETURNS boolean LANGUAGE sql STABLE AS $$
-    SELECT coalesce(current_setting('reservations.turn_wait', true) <> '', false) AND NOT has_late_turn()
 $$;
 
 -- The buckets that have recently made a batch of this client start over.

@@ -116,29 +116,6 @@ BEGIN
 END
 $$;
 
--- Processes of 1.0.0 call this function and the next one.
-CREATE OR REPLACE FUNCTION replace_reservation(
-    p_id uuid, p_holder text, p_is_return boolean, p_new uuid, p_actor text,
-    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
-    p_caller text, p_key text, p_operation text, p_fingerprint text,
-    OUT outcome text, OUT answer text
-) LANGUAGE sql AS $$
-    SELECT * FROM edit_reservation(
-        p_id, p_holder, p_is_return, false, p_new, p_actor, NULL, p_kinds, p_items, p_labels, p_nights, p_quantities,
-        p_caller, ARRAY[p_key], ARRAY[p_operation], ARRAY[p_fingerprint])
-$$;
-
-CREATE OR REPLACE FUNCTION exchange_reservation(
-    p_id uuid, p_holder text, p_is_return boolean, p_new uuid, p_actor text,
-    p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
-    p_caller text, p_key text, p_operation text, p_fingerprint text,
-    OUT outcome text, OUT answer text
-) LANGUAGE sql AS $$
-    SELECT * FROM edit_reservation(
-        p_id, p_holder, p_is_return, true, p_new, p_actor, NULL, p_kinds, p_items, p_labels, p_nights, p_quantities,
-        p_caller, ARRAY[p_key], ARRAY[p_operation], ARRAY[p_fingerprint])
-$$;
-
 -- Returns a row for each order that has one of these ids, with the ids that it has in `asked`. It walks each chain only
 -- once, unlike the view `reservation_order`, because a page of the feed may name the same long chain many times.
 -- `ReservationLink` explains the lookups of `late_id`.

@@ -76,9 +76,6 @@ DECLARE
 BEGIN
     -- If several members name the same reservation, only the first takes part.
     members := ARRAY(SELECT m FROM generate_subscripts(p_ids, 1) m WHERE array_position(p_ids, p_ids[m]) = m);
-    IF takes_turn_first() THEN
-        PERFORM take_turn();
-    END IF;
     written := coalesce((lock_requests(members, p_ids, p_callers, p_keys, p_operations, p_fingerprints)).written, '{}');
     members := ARRAY(SELECT m FROM unnest(members) m WHERE p_keys[m] IS NULL OR m = ANY (written));
     IF locks_last() THEN
@@ -86,7 +83,7 @@ BEGIN
         done := done || ended.members;
         answers := answers || ended.answers;
         members := ARRAY(SELECT m FROM unnest(members) m WHERE m <> ALL (done));
-    ELSIF has_late_turn() THEN
+    ELSIF takes_turn() THEN
         PERFORM take_turn();
     END IF;
     IF members <> '{}' THEN

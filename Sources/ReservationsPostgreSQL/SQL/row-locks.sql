@@ -17,15 +17,6 @@ CREATE OR REPLACE FUNCTION skips_locked_rows() RETURNS boolean LANGUAGE sql STAB
     SELECT coalesce(current_setting('reservations.skips_locked', true) = 'on', false)
 $$;
 
--- Like `skip_locked_rows`, but the batch first waits up to p_wait for its turn. Popular rows are nearly always locked
--- by some batch, so batches that did not take turns would skip most of their members.
-CREATE OR REPLACE FUNCTION request_turn(p_wait text, p_slow_transaction text) RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-    PERFORM skip_locked_rows(), set_config('reservations.turn_wait', p_wait, true),
-        set_config('reservations.slow_transaction', p_slow_transaction, true);
-END
-$$;
-
 CREATE OR REPLACE FUNCTION turn_lock() RETURNS bigint LANGUAGE sql STABLE AS $$
     SELECT hashtextextended(current_schema(), 5095)
 $$;
@@ -39,8 +30,7 @@ $$;
 
 -- Takes the turn, an advisory lock that lets one batch at a time lock buckets. Call this before locking any. The turn
 -- is only an optimization, so after a timeout the batch continues without it. The client passes the transaction that
--- blocked it to its next `request_turn`, so that it waits only once for a transaction whose connection has gone silent.
--- A deadlock needs a batch of 1.0.0, which has the turn while it waits briefly for a key of this one.
+-- blocked it to `request_late_turn`, so that it waits only once for a transaction whose connection has gone silent.
 -- The SET clause restores the lock timeout at the end.
 CREATE OR REPLACE FUNCTION take_turn() RETURNS void LANGUAGE plpgsql SET lock_timeout = '20ms' AS $$
 DECLARE
@@ -52,7 +42,7 @@ BEGIN
     PERFORM set_config('lock_timeout', current_setting('reservations.turn_wait'), true),
         set_config('reservations.slow_transaction', '', true);
     PERFORM pg_advisory_xact_lock(turn_lock());
-EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+EXCEPTION WHEN lock_not_available THEN
     PERFORM set_config('reservations.slow_transaction', turn_holder(), true);
 END
 $$;

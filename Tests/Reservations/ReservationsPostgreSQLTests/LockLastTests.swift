@@ -142,11 +142,10 @@ struct LockLastTests {
     }
 
     @Test(
-        "The server reports an obstacle, and writes nothing in vain if the client names it or is of 1.0.0",
+        "The server reports an obstacle, and writes nothing in vain if the client names it",
         arguments: [
             ("request_late_turn('1s', '', '{}')", "1", "4"), ("request_late_turn('1s', '', '{1}')", "", "2"),
             ("request_late_turn('1s', '', NULL)", "", "2"),
-            ("request_turn('1s', ''), set_config('reservations.obstacles', '', true)", "", "2"),
         ])
     func obstacles(request: String, obstacles: String, numbered: String) async throws {
         try await withPatientShop { shop, store, bystander in

@@ -24,7 +24,7 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (15, "94873c86ad4e667660266f8ae33e17b9"),
+                (SchemaSource.revision, digests.last) == (16, "8efd4159d935bb81a9de7dacd8131cc0"),
                 "Update the digest here. If a function has changed or is new, also raise the revision.")
         }
     }

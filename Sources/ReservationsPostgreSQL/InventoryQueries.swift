@@ -154,8 +154,23 @@ struct InventoryQueries {
     }
 
     func setClosed(_ isClosed: Bool, item: String, actor: String) async throws(StoreError) -> Bool {
-        try await store.write("SELECT set_closed($1, $2, $3)", [item, "\(isClosed)", actor], isUrgent: true)[0, 0]
-            == "t"
+        if isClosed { return try await close(item, actor: actor) }
+        return try await store.write("SELECT set_closed($1, false, $2)", [item, actor], isUrgent: true)[0, 0] == "t"
+    }
+
+    /// Commits the flag first, so that the wait which follows is for a fixed set of writers.
+    private func close(_ item: String, actor: String) async throws(StoreError) -> Bool {
+        let rows: Rows = try await store.write("SELECT write_closed($1, true, $2)", [item, actor], isUrgent: true)
+        guard let isChange = rows[0, 0] else { return false }
+        do {
+            _ = try await store.write("SELECT await_item($1, $2)", [item, isChange], isUrgent: true)
+            return true
+        } catch {
+            throw StoreError(
+                error.code,
+                "The item is closed, but the wait for the transactions that have its buckets locked has failed, so they "
+                    + "may still take units. Repeat the call. \(error.message)", effect: .unknown)
+        }
     }
 
     func items(after last: String?, limit: Int) async throws(StoreError) -> [ItemState] {

@@ -199,10 +199,14 @@ public struct Inventory: Sendable {
     /// Requests for more units of a closed item throw ``ReservationError/Code/itemClosed(_:)``. Its existing
     /// reservations remain, and you can still confirm, extend, reduce, cancel and return them. The call is idempotent.
     ///
+    /// The call waits for the writes that are taking units of the item. Once it has returned, nobody gets any more.
+    ///
     /// - Parameters:
     ///   - item: the name of the item.
     ///   - actor: who closes the item. The ledger records this text.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/outcomeUnknown`` if that wait has timed out. The item stays closed, and a repetition
+    ///     waits again.
     ///   - ``ReservationError/Code/unknownBucket(_:)`` if the item was never stocked.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the item's name or the actor is invalid.
     public func close(_ item: String, actor: String) async throws(ReservationError) {

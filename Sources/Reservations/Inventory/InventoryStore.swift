@@ -26,6 +26,8 @@ public protocol InventoryStore: ReservationStore {
     /// If this changes the item's state, the store writes a ledger entry of the kind `stock` with a delta of 0 for the
     /// item's first bucket, and raises that bucket's version.
     ///
+    /// Once a call that closes the item has returned, no write may take units of it, not even one that began earlier.
+    ///
     /// - Parameters:
     ///   - isClosed: `true` to close the item, or `false` to reopen it.
     ///   - item: the name of the item.

@@ -213,7 +213,8 @@ DECLARE
     bucket int;
     a int;
     z int;
-    is_outside_window boolean;
+    off_sale text[];
+    is_off_sale boolean;
     fits boolean;
     is_current boolean;
     must_write boolean;
@@ -227,7 +228,7 @@ BEGIN
     -- A hold begins when its rows are locked, so that the wait does not shorten it.
     moment := clock_timestamp();
     facts := member_facts(p_ids, p_holders, is_restricted, moment);
-    is_outside_window := any_outside_window(p_items, moment);
+    off_sale := items_off_sale(p_items, moment);
     holds := facts.holds;
     FOR m IN 1..cardinality(p_ids) LOOP
         CONTINUE WHEN outcomes[m] IS NOT NULL;
@@ -250,7 +251,8 @@ BEGIN
             units := units + p_quantities[line];
             allowance := least(allowance, p_allowances[line]);
         END LOOP;
-        fits := fits AND is_current AND NOT is_outside_window;
+        is_off_sale := off_sale <> '{}' AND p_items[a:z] && off_sale;
+        fits := fits AND is_current AND NOT is_off_sale;
         IF NOT fits OR NOT is_within_limits(holds[holder], facts.has_bought[m], units, p_limits[m], allowance) THEN
             IF must_write THEN
                 PERFORM write_holds(
@@ -277,7 +279,7 @@ BEGIN
             IF outcomes[m] IS NULL AND (NOT is_current OR array_position(p_buckets[a:z], NULL) IS NOT NULL) THEN
                 -- One of the buckets was created after the lookup, so it is not locked.
                 outcomes[m] := 'again';
-            ELSIF outcomes[m] IS NULL AND (allowance IS NOT NULL OR is_outside_window) THEN
+            ELSIF outcomes[m] IS NULL AND (allowance IS NOT NULL OR is_off_sale) THEN
                 answers[m] := restriction(p_holders[m], p_buckets[a:z], p_quantities[a:z], moment);
                 outcomes[m] := CASE WHEN answers[m] IS NOT NULL THEN 'short' END;
             END IF;

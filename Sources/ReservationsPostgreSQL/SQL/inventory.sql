@@ -19,6 +19,17 @@ BEGIN
 END
 $$;
 
+-- Those of these items that are closed or outside their window of sale. Call it after the statement that locks their
+-- buckets: `await_item` relies on that.
+CREATE OR REPLACE FUNCTION items_off_sale(p_items text[], p_moment timestamptz) RETURNS text[] LANGUAGE plpgsql STABLE
+    SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN ARRAY(
+        SELECT i.item FROM reservation_item i
+        WHERE i.item = ANY (p_items) AND (i.closed OR p_moment < i.opens_at OR p_moment >= i.closes_at));
+END
+$$;
+
 -- Call this last in a transaction that changes `reservation_item`. The version is random, so a restore cannot repeat one.
 CREATE OR REPLACE FUNCTION note_changed_terms(p_kind text) RETURNS void LANGUAGE sql AS $$
     INSERT INTO reservation_terms_version VALUES (p_kind, (random() * 1e15)::bigint) ON CONFLICT (kind) DO UPDATE SET version = excluded.version
@@ -199,18 +210,48 @@ BEGIN
 END
 $$;
 
+CREATE OR REPLACE FUNCTION first_bucket(p_item text) RETURNS bigint LANGUAGE sql STABLE AS $$
+    SELECT b.id FROM bucket b WHERE b.item = p_item ORDER BY b.item, b.label, b.night LIMIT 1
+$$;
+
+-- Closes or reopens an item without locking a bucket. Returns whether that is a change, or NULL if it has no buckets.
+CREATE OR REPLACE FUNCTION write_closed(p_item text, p_closed boolean, p_actor text) RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+    target CONSTANT bigint := first_bucket(p_item);
+BEGIN
+    IF target IS NULL THEN
+        RETURN NULL;
+    END IF;
+    INSERT INTO reservation_item AS i (item, closed)
+    SELECT p_item, p_closed WHERE p_closed <> EXISTS (SELECT FROM reservation_item x WHERE x.item = p_item AND x.closed)
+    ON CONFLICT (item) DO UPDATE SET closed = p_closed WHERE i.closed <> p_closed;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    INSERT INTO ledger (bucket_id, phase, kind, actor) VALUES (target, 0, 'stock', p_actor);
+    PERFORM note_changed_terms('close');
+    RETURN true;
+END
+$$;
+
+-- Runs as its own transaction, after `write_closed` has committed. Waits for the transactions that have a bucket of the
+-- item locked, because they may have found it open. Any later one finds it closed.
+CREATE OR REPLACE FUNCTION await_item(p_item text, p_raises_version boolean) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+    PERFORM await_each_bucket(ARRAY(SELECT b.id FROM bucket b WHERE b.item = p_item));
+    UPDATE bucket SET version = version + 1 WHERE id = (SELECT first_bucket(p_item)) AND p_raises_version;
+END
+$$;
+
 -- Runs as its own transaction. Returns false if the item has no buckets. Lock order: the bucket, the item.
 CREATE OR REPLACE FUNCTION set_closed(p_item text, p_closed boolean, p_actor text) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
-    first_bucket bigint;
+    target CONSTANT bigint := first_bucket(p_item);
 BEGIN
-    SELECT b.id INTO first_bucket FROM bucket b WHERE b.item = p_item ORDER BY b.item, b.label, b.night LIMIT 1 FOR NO KEY UPDATE;
-    IF FOUND AND p_closed <> EXISTS (SELECT FROM reservation_item i WHERE i.item = p_item AND i.closed) THEN
-        INSERT INTO reservation_item (item, closed) VALUES (p_item, p_closed) ON CONFLICT (item) DO UPDATE SET closed = p_closed;
-        INSERT INTO ledger (bucket_id, phase, kind, actor) VALUES (first_bucket, 0, 'stock', p_actor);
-        UPDATE bucket SET version = version + 1 WHERE id = first_bucket;
-        PERFORM note_changed_terms('close');
+    PERFORM FROM bucket b WHERE b.id = target FOR NO KEY UPDATE;
+    IF write_closed(p_item, p_closed, p_actor) THEN
+        UPDATE bucket SET version = version + 1 WHERE id = target;
     END IF;
-    RETURN first_bucket IS NOT NULL;
+    RETURN target IS NOT NULL;
 END
 $$;

@@ -31,21 +31,23 @@ CREATE OR REPLACE FUNCTION turn_wait() RETURNS interval LANGUAGE sql STABLE AS $
     SELECT current_setting('reservations.turn_wait')::interval
 $$;
 
--- Takes the turn, and locks these ascending buckets without waiting. Raises RS005 if one is locked already, if one has
--- fewer free units than p_needed, or if the deadline has passed. The error carries the arguments of `start_over`,
+-- Takes the turn, and locks these ascending buckets without waiting. Raises RS005 if one is locked already, if one
+-- cannot supply the units in p_needed, or if the deadline has passed. The error carries the arguments of `start_over`,
 -- because the rollback that follows also resets the settings.
 CREATE OR REPLACE FUNCTION lock_last(p_buckets bigint[], p_needed bigint[], p_deadline timestamptz) RETURNS void
     LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     ready bigint[];
+    items text[];
 BEGIN
     PERFORM take_turn();
-    ready := ARRAY(
-        SELECT b.id FROM (
-            SELECT x.id, x.capacity - x.held - x.sold AS free
-            FROM bucket x WHERE x.id = ANY (p_buckets) ORDER BY x.id FOR NO KEY UPDATE SKIP LOCKED
-        ) b WHERE b.free >= coalesce(p_needed[width_bucket(b.id, p_buckets)], 0));
-    IF cardinality(ready) < cardinality(p_buckets) OR clock_timestamp() >= p_deadline THEN
+    SELECT coalesce(array_agg(b.id), '{}'), array_agg(b.item) FILTER (WHERE b.needed > 0) INTO ready, items FROM (
+        SELECT x.id, x.item, x.capacity - x.held - x.sold AS free, coalesce(p_needed[width_bucket(x.id, p_buckets)], 0) AS needed
+        FROM bucket x WHERE x.id = ANY (p_buckets) ORDER BY x.id FOR NO KEY UPDATE SKIP LOCKED
+    ) b WHERE b.free >= b.needed;
+    IF cardinality(ready) < cardinality(p_buckets) OR clock_timestamp() >= p_deadline
+        OR items IS NOT NULL AND items_off_sale(items, clock_timestamp()) <> '{}'
+    THEN
         RAISE SQLSTATE 'RS005' USING
             DETAIL = array_to_string(ARRAY(SELECT unnest(p_buckets) EXCEPT SELECT unnest(ready)), ' '),
             HINT = current_setting('reservations.slow_transaction');

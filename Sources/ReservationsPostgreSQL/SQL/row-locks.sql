@@ -97,15 +97,11 @@ EXCEPTION WHEN SQLSTATE 'RS004' THEN
 END
 $$;
 
--- Call this before you lock buckets of several items. It waits for each locked bucket without holding any of the
--- others, so that the buyers of the other items do not have to wait too.
-CREATE OR REPLACE FUNCTION await_buckets(p_ids bigint[]) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+-- Waits for each of these buckets that is locked now, without holding any of the others.
+CREATE OR REPLACE FUNCTION await_each_bucket(p_ids bigint[]) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     wanted bigint;
 BEGIN
-    IF (SELECT min(b.item) <> max(b.item) FROM (SELECT x.item FROM bucket x WHERE x.id = ANY (p_ids) OFFSET 0) b) IS NOT TRUE THEN
-        RETURN;
-    END IF;
     FOREACH wanted IN ARRAY locked_buckets(p_ids) LOOP
         BEGIN
             PERFORM FROM bucket b WHERE b.id = wanted FOR NO KEY UPDATE;
@@ -114,5 +110,14 @@ BEGIN
             NULL;
         END;
     END LOOP;
+END
+$$;
+
+-- Call this before you lock buckets of several items, so that the buyers of one need not wait for a bucket of another.
+CREATE OR REPLACE FUNCTION await_buckets(p_ids bigint[]) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    IF (SELECT min(b.item) <> max(b.item) FROM (SELECT x.item FROM bucket x WHERE x.id = ANY (p_ids) OFFSET 0) b) THEN
+        PERFORM await_each_bucket(p_ids);
+    END IF;
 END
 $$;

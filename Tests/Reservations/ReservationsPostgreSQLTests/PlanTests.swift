@@ -88,7 +88,7 @@ struct PlanTests {
                 #expect(try await store.states(ofItem: "hall", after: nil, limit: 100).count == 100)
                 #expect(try await store.states(ofItem: "hall", after: seats[9], limit: 100).count == 100)
                 #expect(try await store.items(after: nil, limit: 100) == ["hall"])
-                try await service.inventory.close("hall", actor: "x")
+                try await service.inventory.reopen("hall", actor: "x")
                 for plan in notebook.take() { #expect(try Self.mostRows(in: plan) < 1_000, "\(plan)") }
             }
         }

@@ -24,7 +24,7 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (16, "8efd4159d935bb81a9de7dacd8131cc0"),
+                (SchemaSource.revision, digests.last) == (16, "ce1109381fa9ea5626f0f9cbfa3702fe"),
                 "Update the digest here. If a function has changed or is new, also raise the revision.")
         }
     }

@@ -111,6 +111,9 @@ extension StoreError {
         StoreError(.cancelled, "The task was cancelled; nothing was changed.", attempts: 0)
     }
 
+    /// Whether each member of a shared read would get this error if it read alone.
+    var failsEveryRead: Bool { isLoginOutage || [.unavailable, .closed, .cancelled].contains(code) }
+
     /// No caller sees this error, because the request is sent again in the group that ``Grouping`` chooses.
     static var leftOutOfBatch: StoreError {
         StoreError(.failed, "The request cannot be decided in a batch.", attempts: 0).with(.leftOut)

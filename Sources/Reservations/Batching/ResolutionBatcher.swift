@@ -34,12 +34,14 @@ final class ResolutionBatcher: Sendable {
 
     var waitingCount: Int { commit.waitingCount }
 
-    func resolve(_ resolution: Resolution, grouping: Grouping) async -> GroupedAttempt<Answer> {
+    /// - Parameter buckets: the hold's sorted buckets, if the caller has just read it.
+    func resolve(_ resolution: Resolution, buckets: [Bucket]?, grouping: Grouping) async -> GroupedAttempt<Answer> {
         let others = underWay.add(1, ordering: .relaxed).oldValue
         defer { underWay.subtract(1, ordering: .relaxed) }
         // A direct call would lock rows during the turns of others.
         let isDirect = others < Self.maximumDirect && !commit.takesTurns
         guard !isDirect, grouping != .alone, resolution.kind != .return else { return await resolveAlone(resolution) }
+        if let buckets { return await commit.submit((resolution, buckets), as: resolution.kind, grouping: grouping) }
         switch await lookups.submit(resolution.id, key: resolution.kind) ?? .failure(.cancelledBeforeSending) {
         case .failure(let error):
             return GroupedAttempt(answer: .failure(error))

@@ -42,14 +42,14 @@ struct OrderEditor: Sendable {
     /// Returns `nil` if the key is new.
     private func earlierEdits(of order: Order) async throws(ReservationError) -> [StoredEdit]? {
         try service.limits.check(holder: order.holder, key: key)
-        let store: any OrderStore = try caller.store(as: (any OrderStore).self)
+        let reader: OrderReader = try caller.requireOrderReader()
         let keys = EditKeys(key, in: scope, of: order)
         return try await caller.withRetry { () async throws(StoreError) -> [StoredEdit]? in
-            let results: [RequestResult] = try await store.results(of: keys.names)
+            let results: [RequestResult] = try await reader.results(of: keys.names)
             guard !results.isEmpty else { return nil }
             var predecessors: [Reservation] = []
             for id in Set(results.compactMap(\.reservation.replaces)) {
-                if let found = try await store.reservation(id, holder: nil) { predecessors.append(found) }
+                if let found = try await caller.store.reservation(id, holder: nil) { predecessors.append(found) }
             }
             return keys.edits(of: results, predecessors: predecessors)
         }

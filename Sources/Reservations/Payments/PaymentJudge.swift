@@ -46,7 +46,7 @@ struct PaymentJudge {
     /// Decides by an order's last hold. Returns `nil` if that has been replaced since it was read.
     func verdict(on last: Reservation, isAccepted: Bool) async throws(ReservationError) -> PaymentVerdict? {
         let start: ContinuousClock.Instant = caller.clock.now
-        if isAccepted, case .success(let verdict) = try await sell(last.id) { return verdict }
+        if isAccepted, case .success(let verdict) = try await sell(last.id, known: last) { return verdict }
         let isDeclined: Bool = !isAccepted && last.state == .held
         guard case .verdict(let verdict) = try await refuse(last.id, mayBeHeld: isDeclined) else { return nil }
         switch verdict {
@@ -58,14 +58,15 @@ struct PaymentJudge {
     }
 
     /// Returns a refusal as a failure, and throws every other error.
-    private func sell(_ hold: ReservationID) async throws(ReservationError) -> Result<PaymentVerdict, ReservationError>
-    {
+    private func sell(_ hold: ReservationID, known: Reservation? = nil) async throws(ReservationError) -> Result<
+        PaymentVerdict, ReservationError
+    > {
         // A store that cannot refuse must not sell either.
         _ = try caller.store(as: (any PaymentStore).self)
         let sale: Reservation
         do {
             sale = try await resolver.resolve(
-                .confirm, hold, holder: holder, key: reference, actor: actor, countsSeats: true)
+                .confirm, hold, holder: holder, key: reference, actor: actor, countsSeats: true, known: known)
         } catch {
             guard Self.isRefusal(error) else { throw error }
             return .failure(error)

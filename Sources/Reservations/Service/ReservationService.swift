@@ -127,7 +127,7 @@ public final class ReservationService: Service, Sendable {
     }
 
     /// For tests: how many callers wait for a read that has not begun.
-    package var waitingReaders: Int { reserver.soldOut.waitingCount }
+    package var waitingReaders: Int { reserver.soldOut.waitingCount + caller.waitingReaders }
     /// For tests: how many callers wait for a batch that has not begun.
     package var waitingWriters: Int { reserver.waitingCount + resolver.waitingCount }
 

@@ -56,9 +56,11 @@ final class Resolver: Sendable {
     }
 
     /// With `countsSeats`, taken seats are reported as `outOfStock`, which says whether and when they may come free.
+    ///
+    /// - Parameter known: the reservation, if the caller has just read it.
     func resolve(
         _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String,
-        countsSeats: Bool = false
+        countsSeats: Bool = false, known: Reservation? = nil
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
         let request: RequestName? =
@@ -71,7 +73,8 @@ final class Resolver: Sendable {
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
             CallSpan.current?.record(batchSize: 1)
-            if let batcher { return await batcher.resolve(resolution, grouping: grouping) }
+            let buckets: [Bucket]? = known?.state == .held && known?.id == id ? known?.lines.map(\.bucket) : nil
+            if let batcher { return await batcher.resolve(resolution, buckets: buckets, grouping: grouping) }
             return await .alone { () async throws(StoreError) in try await caller.store.resolve(resolution) }
         }
     }

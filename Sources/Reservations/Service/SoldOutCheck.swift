@@ -53,7 +53,7 @@ final class SoldOutCheck: Sendable {
         case .success(let preview):
             return preview
         case .failure(let error):
-            if error.isLoginOutage || [.unavailable, .closed, .cancelled].contains(error.code) { throw error }
+            if error.failsEveryRead { throw error }
             // Other errors may be caused by a single member of the batch, so each claim gets its own result.
             return ClaimPreview()
         }

@@ -14,6 +14,8 @@ final class StoreCaller: Sendable {
     let clock: RuntimeClock
     private let reaper: Reaper
     private let timer: DeadlineTimer
+    /// `nil` for a store without orders.
+    private let orderReader: OrderReader?
 
     init(store: any ReservationStore, configuration: ReservationService.Configuration, telemetry: Telemetry) {
         self.store = store
@@ -22,7 +24,10 @@ final class StoreCaller: Sendable {
         clock = .of(store)
         timer = DeadlineTimer(clock: clock)
         reaper = Reaper(store: store, telemetry: telemetry, stallTime: configuration.stallTime)
+        orderReader = (store as? any OrderStore).map { OrderReader(store: $0, stallTime: configuration.stallTime) }
     }
+
+    var waitingReaders: Int { orderReader?.waitingCount ?? 0 }
 
     /// The store's time of day, as far as this process knows it.
     var storeTime: Date {
@@ -104,13 +109,19 @@ final class StoreCaller: Sendable {
 
     /// Casts the store to the protocol of an optional feature, and throws if it does not conform.
     func store<Store>(as type: Store.Type) throws(ReservationError) -> Store {
-        guard let store = store as? Store else {
-            throw ReservationError(
-                .misconfigured,
-                "This call needs a store that conforms to `\(type)`. If you wrap the store, the wrapper must conform too."
-            )
-        }
+        guard let store = store as? Store else { throw Self.missingConformance(to: type) }
         return store
+    }
+
+    func requireOrderReader() throws(ReservationError) -> OrderReader {
+        guard let orderReader else { throw Self.missingConformance(to: (any OrderStore).self) }
+        return orderReader
+    }
+
+    private static func missingConformance(to type: Any.Type) -> ReservationError {
+        ReservationError(
+            .misconfigured,
+            "This call needs a store that conforms to `\(type)`. If you wrap the store, the wrapper must conform too.")
     }
 
     /// The reservation that a late confirmation made in place of an expired hold; `nil` if there is none.
@@ -123,8 +134,8 @@ final class StoreCaller: Sendable {
 
     /// Reads the order of any of its ids. Anybody's when `holder` is `nil`.
     func order(of id: ReservationID, holder: String?) async throws(ReservationError) -> Order {
-        let store: any OrderStore = try store(as: (any OrderStore).self)
-        let found: Order? = try await withRetry { () async throws(StoreError) in try await store.orders(of: [id])[id] }
+        let reader: OrderReader = try requireOrderReader()
+        let found: Order? = try await withRetry { () async throws(StoreError) in try await reader.order(of: id) }
         guard let found, found.current.belongs(to: holder) else { throw .notFound(attempts: 1) }
         return found
     }

@@ -24,6 +24,10 @@ redis_locks_file redis_locks_postgresql_decide = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/decide.sql"
     , 0};
 
+redis_locks_file redis_locks_postgresql_edit = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/edit.sql"
+    , 0};
+
 redis_locks_file redis_locks_postgresql_erase = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/erase.sql"
     , 0};

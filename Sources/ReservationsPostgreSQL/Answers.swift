@@ -82,10 +82,27 @@ enum Answers {
         case "holdLimit": return .holdLimit(current: Int(clamping: try number(answer)))
         case "versionConflict": return .versionConflict
         case "staleFence":
-            let fence = try decode(FenceAnswer.self, answer)
-            return .staleFence(fence.bucket.bucket, seen: fence.seen)
+            let fence: (bucket: Bucket, seen: Int64) = try staleFence(answer)
+            return .staleFence(fence.bucket, seen: fence.seen)
         default: return .key(try keyProblem(outcome ?? ""))
         }
+    }
+
+    static func resolution(_ outcome: String?, _ answer: String?) throws(StoreError) -> ResolutionOutcome {
+        switch outcome {
+        case "done": return .done(try reservation(answer))
+        case "repeated": return .repeated(try reservation(answer))
+        case "conflict": return .conflict(try reservation(answer))
+        case "extensionLimit": return .extensionLimit(try reservation(answer))
+        case "short": return .short(try shortages(answer))
+        case "notFound": return .notFound
+        default: return .key(try keyProblem(outcome ?? ""))
+        }
+    }
+
+    static func staleFence(_ json: String?) throws(StoreError) -> (bucket: Bucket, seen: Int64) {
+        let fence: FenceAnswer = try decode(FenceAnswer.self, json)
+        return (fence.bucket.bucket, fence.seen)
     }
 
     static func keyProblem(_ outcome: String) throws(StoreError) -> KeyProblem {

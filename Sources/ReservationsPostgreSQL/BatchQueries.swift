@@ -64,7 +64,7 @@ final class BatchQueries: Sendable {
             [
                 resolutions.first?.kind.rawValue, Statement.array(resolutions.map(\.id.description)),
                 Statement.array(resolutions.map(\.holder)), Statement.array(resolutions.map(\.actor)),
-            ] + BatchArrays.keys(resolutions.map(\.request)), mode, isUrgent: true,
+            ] + RequestArrays(resolutions.map(\.request)).parameters, mode, isUrgent: true,
             deferringColumns: resolutions.count > 1 ? 2 : nil)
         record(members: resolutions.count, leftOut: resolutions.count - (rows?.count ?? 0), in: mode)
         var outcomes: [ResolutionOutcome?] = resolutions.map { _ in nil }
@@ -76,14 +76,28 @@ final class BatchQueries: Sendable {
         return outcomes
     }
 
-    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+    func replace(_ edits: [EditRequest], mode: BatchMode) async throws(StoreError) -> [Result<
+        ResolutionOutcome, StoreError
+    >?] {
+        let edit = EditQuery(edits: edits, waits: false)
+        let rows: Rows? = try await query(
+            EditQuery.text, edit.parameters, mode, isUrgent: edits.allSatisfy(\.replacement.lines.isEmpty),
+            deferringColumns: edits.count > 1 ? 2 : nil)
+        guard let rows else { return edits.map { _ in nil } }
+        record(members: edits.count, leftOut: edits.indices.count { rows[$0, 0] == "again" }, in: mode)
+        return try edit.decisions(in: rows)
+    }
+
+    func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
         let rows = try await query(
             """
             SELECT b.kind, b.item, b.label, b.night, t.place FROM unnest($1::uuid[]) WITH ORDINALITY AS t(id, place),
                 LATERAL (SELECT * FROM reservation_line x WHERE x.reservation_id = t.id OFFSET 0) l,
                 LATERAL (SELECT * FROM bucket x WHERE x.id = l.bucket_id OFFSET 0) b
-            WHERE (SELECT r.state = 'held' AND r.expires_at > now() FROM reservation r WHERE r.id = t.id)
-            """, [Statement.array(ids.map(\.description))], isUrgent: true)
+            WHERE (
+                SELECT CASE $2::text WHEN 'return' THEN r.state = 'confirmed' ELSE r.state = 'held' AND r.expires_at > now() END
+                FROM reservation r WHERE r.id = t.id)
+            """, [Statement.array(ids.map(\.description)), kind.rawValue], isUrgent: true)
         var buckets: [[Bucket]] = ids.map { _ in [] }
         guard let rows else { return buckets }
         for row in 0..<rows.count {
@@ -203,16 +217,9 @@ private struct BatchArrays {
             Statement.array(zip(firsts, claims).map { $0 + $1.cart.lines.count - 1 }),
         ]
         parameters =
-            members + Self.keys(claims.map(\.request)) + BucketArrays(buckets).parameters + [
+            members + RequestArrays(claims.map(\.request)).parameters + BucketArrays(buckets).parameters + [
                 Statement.array(lines.map(\.quantity))
             ]
-    }
-
-    static func keys(_ requests: [RequestKey?]) -> [String?] {
-        [
-            Statement.array(requests.map { $0?.caller }), Statement.array(requests.map { $0?.key }),
-            Statement.array(requests.map { $0?.operation }), Statement.array(requests.map { $0?.fingerprint }),
-        ]
     }
 }
 

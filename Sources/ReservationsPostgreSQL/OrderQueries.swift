@@ -5,22 +5,10 @@ struct OrderQueries {
     let store: PostgreSQLReservationStore
 
     func replace(_ change: Replacement, isExchange: Bool) async throws(StoreError) -> ResolutionOutcome {
-        let requests: [RequestKey] = change.requests
-        var parameters: [String?] = [
-            "\(change.id)", change.holder, "\(change.isReturn)", "\(isExchange)", change.successor?.description,
-            change.actor, change.writeOffActor,
-        ]
-        parameters += BucketArrays(change.lines.map(\.bucket)).parameters
-        parameters += [
-            Statement.array(change.lines.map(\.quantity)), requests.first?.caller, Statement.array(requests.map(\.key)),
-            Statement.array(requests.map(\.operation)), Statement.array(requests.map(\.fingerprint)),
-        ]
-        let sql: String = """
-            SELECT outcome, answer
-            FROM edit_reservation($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16)
-            """
-        return try PostgreSQLReservationStore.outcome(
-            await store.write(sql, parameters, isUrgent: change.lines.isEmpty))
+        let edit = EditQuery(edits: [EditRequest(change, isExchange: isExchange)], waits: true)
+        let rows: Rows = try await store.write(EditQuery.text, edit.parameters, isUrgent: change.lines.isEmpty)
+        guard let decision = try edit.decisions(in: rows)[0] else { throw .unexpectedResult }
+        return try decision.get()
     }
 
     func orders(of ids: [ReservationID]) async throws(StoreError) -> [ReservationID: Order] {

@@ -48,3 +48,15 @@ struct RequestParameters {
         parameters = [request?.caller, request?.key, request?.operation, request?.fingerprint]
     }
 }
+
+/// Idempotency keys as statement parameters: one array for each part, in the same order.
+struct RequestArrays {
+    let parameters: [String?]
+
+    init(_ requests: [RequestKey?]) {
+        parameters = [
+            Statement.array(requests.map { $0?.caller }), Statement.array(requests.map { $0?.key }),
+            Statement.array(requests.map { $0?.operation }), Statement.array(requests.map { $0?.fingerprint }),
+        ]
+    }
+}

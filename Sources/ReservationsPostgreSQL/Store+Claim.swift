@@ -23,7 +23,7 @@ extension PostgreSQLReservationStore {
     }
 }
 
-extension PostgreSQLReservationStore: BatchingStore {
+extension PostgreSQLReservationStore: EditBatchingStore {
     package var maximumBatchSize: Int { 256 }
     package var concurrentBatches: Int { client.configuration.limits.rowWaits }
 
@@ -48,6 +48,12 @@ extension PostgreSQLReservationStore: BatchingStore {
         try await batches.resolve(batch, mode: mode)
     }
 
+    package func replace(batch: [EditRequest], mode: BatchMode) async throws(StoreError) -> [Result<
+        ResolutionOutcome, StoreError
+    >?] {
+        try await batches.replace(batch, mode: mode)
+    }
+
     package func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError) {
         try await batches.awaitBuckets(buckets)
     }
@@ -56,7 +62,7 @@ extension PostgreSQLReservationStore: BatchingStore {
         try await batches.awaitHolder(holder, timeout: timeout)
     }
 
-    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
-        try await batches.buckets(of: ids)
+    package func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
+        try await batches.buckets(of: ids, for: kind)
     }
 }

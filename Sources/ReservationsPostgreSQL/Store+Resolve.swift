@@ -22,18 +22,9 @@ extension PostgreSQLReservationStore {
         return try Self.outcome(rows)
     }
 
-    static func outcome(_ rows: Rows) throws(StoreError) -> ResolutionOutcome {
-        guard rows.count == 1, let outcome = rows[0, 0] else { throw .unexpectedResult }
-        let answer = rows[0, 1]
-        switch outcome {
-        case "done": return .done(try Answers.reservation(answer))
-        case "repeated": return .repeated(try Answers.reservation(answer))
-        case "conflict": return .conflict(try Answers.reservation(answer))
-        case "extensionLimit": return .extensionLimit(try Answers.reservation(answer))
-        case "short": return .short(try Answers.shortages(answer))
-        case "notFound": return .notFound
-        default: return .key(try Answers.keyProblem(outcome))
-        }
+    private static func outcome(_ rows: Rows) throws(StoreError) -> ResolutionOutcome {
+        guard rows.count == 1 else { throw .unexpectedResult }
+        return try Answers.resolution(rows[0, 0], rows[0, 1])
     }
 
     /// Expires the holds that are overdue by the server's clock, in one statement.

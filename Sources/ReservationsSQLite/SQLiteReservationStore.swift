@@ -310,7 +310,7 @@ public final class SQLiteReservationStore: ReservationStore, DatedStore, Service
     }
 }
 
-extension SQLiteReservationStore: BatchingStore {
+extension SQLiteReservationStore: EditBatchingStore {
     /// Small, because other processes can write only between two transactions.
     package var maximumBatchSize: Int { 64 }
     /// One writes while the next is prepared. No row is locked by itself, so `mode` changes nothing.
@@ -331,7 +331,13 @@ extension SQLiteReservationStore: BatchingStore {
         try await connections.write(isShort: false) { try batch.map(Rules($0).resolve) }
     }
 
-    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+    package func replace(batch: [EditRequest], mode: BatchMode) async throws(StoreError) -> [Result<
+        ResolutionOutcome, StoreError
+    >?] {
+        try await connections.write(isShort: batch.count == 1) { try EditRules($0).replace(batch: batch) }
+    }
+
+    package func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
         try await connections.read { try $0.buckets(of: ids) }
     }
 }
@@ -347,7 +353,7 @@ extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
     /// Exchanges a confirmed reservation for one with other units, under the file's write lock.
     /// See `OrderStore.exchange(_:)`.
     public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
-        try await connections.write { try Rules($0).replace(replacement, isExchange: true) }
+        try await connections.write { try EditRules($0).replace(replacement, isExchange: true) }
     }
 
     /// Reads all seats of an item with their locations. See `SeatingStore.seats(ofItem:)`.
@@ -364,7 +370,7 @@ extension SQLiteReservationStore: OrderStore, InventoryStore, SeatingStore {
     /// Replaces a reservation with a linked one that has other lines, under the file's write lock.
     /// See `OrderStore.replace(_:)`.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
-        try await connections.write { try Rules($0).replace(replacement) }
+        try await connections.write { try EditRules($0).replace(replacement) }
     }
 
     /// Reads the orders of these reservations in one snapshot. See `OrderStore.orders(of:)`.

@@ -42,6 +42,7 @@ extern redis_locks_file redis_locks_postgresql_answers;
 extern redis_locks_file redis_locks_postgresql_audit;
 extern redis_locks_file redis_locks_postgresql_claim;
 extern redis_locks_file redis_locks_postgresql_decide;
+extern redis_locks_file redis_locks_postgresql_edit;
 extern redis_locks_file redis_locks_postgresql_erase;
 extern redis_locks_file redis_locks_postgresql_hold;
 extern redis_locks_file redis_locks_postgresql_interface;

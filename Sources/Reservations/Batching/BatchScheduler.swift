@@ -134,7 +134,7 @@ struct BatchScheduler<Key: Hashable, Call> {
 
     private var queues: [Key: Queue] = [:]
     /// The policy is kept outside the queues, because a queue is discarded whenever it becomes idle.
-    private(set) var turns: TurnPolicy = TurnPolicy()
+    var turns: TurnPolicy = TurnPolicy()
     private var latestBatch: Int = 0
     private var membersUnderWay: Int = 0
 

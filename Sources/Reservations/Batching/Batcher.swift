@@ -35,6 +35,10 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
 
     var takesTurns: Bool { scheduler.withLock { $0.turns.takesTurns(at: clock.now) } }
 
+    var turns: TurnPolicy { scheduler.withLock { $0.turns } }
+
+    func joinTurns(of other: TurnPolicy) { scheduler.withLock { $0.turns.join(other, at: clock.now) } }
+
     func isActive(_ key: Key) -> Bool { scheduler.withLock { $0.isActive(key) } }
 
     /// Returns the answer, or `nil` if the task was cancelled before the request was sent. A call that need not wait

@@ -45,13 +45,12 @@ package protocol BatchingStore: ReservationStore {
     /// - Returns: `nil` for a claim that was left out, and has changed nothing.
     func attempt(batch: [Claim], by rule: ClaimRule, mode: BatchMode) async throws(StoreError) -> [ClaimAnswer?]
 
-    /// Decides a batch of confirmations or a batch of cancellations, never a mix. Returns `nil` for one that was left
-    /// out.
+    /// Decides a batch of resolutions of one kind. Returns `nil` for one that was left out.
     func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?]
 
     /// Returns the sorted buckets of each reservation. The list is empty for an unknown id. It may also be empty for a
-    /// reservation that ``resolve(batch:mode:)`` would leave out because it is not a live hold.
-    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]]
+    /// reservation that ``resolve(batch:mode:)`` would leave out because its state does not suit `kind`.
+    func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]]
 
     /// Waits while another transaction has one of these buckets locked.
     func awaitBuckets(_ buckets: [Bucket]) async throws(StoreError)

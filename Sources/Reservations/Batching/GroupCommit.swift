@@ -1,3 +1,5 @@
+typealias TurnsOfOthers = @Sendable () -> [TurnPolicy?]
+
 /// Commits concurrent writes together. Only writes of the same `Kind` share a batch, because they are handled alike.
 final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: Attempt & Sendable>: Sendable {
     typealias Work = @Sendable (Kind, [BatchMember<Request>], BatchMode) async -> [Answer]
@@ -11,17 +13,21 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     typealias Reply = GroupedAttempt<Answer>
 
     private let bucketsOf: @Sendable (Request) -> [Bucket]
+    private let turnsOfOthers: TurnsOfOthers
     private let batcher: Batcher<QueueKey, Request, Reply>
 
     /// - Parameters:
     ///   - buckets: returns the sorted buckets of a request.
     ///   - maximumBuckets: returns how many distinct buckets a batch may have.
+    ///   - turnsOfOthers: returns the policies of other writes. While one of them takes turns, these writes do too.
     init(
         store: any BatchingStore, stallTime: Duration, buckets: @escaping @Sendable (Request) -> [Bucket],
         maximumBuckets: @escaping @Sendable (Kind) -> Int? = { _ in nil },
+        turnsOfOthers: @escaping TurnsOfOthers = { [] },
         work: @escaping Work
     ) {
         bucketsOf = buckets
+        self.turnsOfOthers = turnsOfOthers
         batcher = Batcher(clock: .of(store)) { queue in
             // An item's queue runs several batches at once, so that other carts can overtake those with a blocked
             // bucket.
@@ -53,12 +59,18 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
     }
 
     var waitingCount: Int { batcher.waitingCount }
-    var takesTurns: Bool { batcher.takesTurns }
+    var turns: TurnPolicy { batcher.turns }
+
+    var takesTurns: Bool {
+        joinTurns()
+        return batcher.takesTurns
+    }
 
     /// Sends a write in one batch.
     ///
     /// - Parameter mixesItems: whether writes of this kind may share a batch with those for other items.
     func submit(_ request: Request, as kind: Kind, grouping: Grouping, mixesItems: Bool = true) async -> Reply {
+        joinTurns()
         let buckets = bucketsOf(request)
         var queue = QueueKey(kind: kind, buckets: buckets)
         // While a cart has batches that wait, any other batch would find its rows locked.
@@ -71,6 +83,11 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
         }
         if reply.error != nil { reply.batch?.queueTakesTurns = takesTurns }
         return reply
+    }
+
+    /// These writes may be too few to notice the conflicts, but each would lock rows during the turns of the others.
+    private func joinTurns() {
+        for case let policy? in turnsOfOthers() { batcher.joinTurns(of: policy) }
     }
 
     private static func items(of buckets: [Bucket]) -> [Bucket] {

@@ -28,6 +28,7 @@ enum Grouping: Equatable, Sendable {
     ///
     /// - Parameter batch: `nil` if the write went to the store without the scheduler.
     func next(after error: StoreError, in batch: BatchSummary?) -> Next {
+        if error.refusingFence != nil { return .retry(self) }
         if let batch, error.effect == .none {
             switch error.code {
             case _ where error.detail == .postponed:

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Commits concurrent confirmations together, and cancellations likewise.
+/// Commits concurrent confirmations together, and cancellations and returns likewise.
 ///
 /// A resolution names no item. So the first two go straight to the store, and the others first share a read of their buckets.
 final class ResolutionBatcher: Sendable {
@@ -14,15 +14,16 @@ final class ResolutionBatcher: Sendable {
     private let lookups: Batcher<Resolution.Kind, ReservationID, Result<[Bucket], StoreError>>
     private let commit: GroupCommit<Resolution.Kind, Request, Answer>
 
-    init(store: any BatchingStore, stallTime: Duration) {
+    init(store: any BatchingStore, stallTime: Duration, turnsOfOthers: @escaping TurnsOfOthers) {
         self.store = store
         // With two places, one silent connection delays no other look-up.
         lookups = Batcher(clock: .of(store)) { _ in
             BatchLimits(places: 2, stallTime: stallTime)
-        } work: { _, members, _ in
-            await members.read(store.buckets)
+        } work: { kind, members, _ in
+            await members.read { (ids) async throws(StoreError) in try await store.buckets(of: ids, for: kind) }
         }
-        commit = GroupCommit(store: store, stallTime: stallTime, buckets: { $0.buckets }) { _, members, mode in
+        commit = GroupCommit(store: store, stallTime: stallTime, buckets: { $0.buckets }, turnsOfOthers: turnsOfOthers)
+        { _, members, mode in
             await members.send(
                 mode: mode,
                 one: { (request) async throws(StoreError) in try await store.resolve(onlyMember: request.resolution) },
@@ -33,6 +34,7 @@ final class ResolutionBatcher: Sendable {
     }
 
     var waitingCount: Int { commit.waitingCount }
+    var turns: TurnPolicy { commit.turns }
 
     /// - Parameter buckets: the hold's sorted buckets, if the caller has just read it.
     func resolve(_ resolution: Resolution, buckets: [Bucket]?, grouping: Grouping) async -> GroupedAttempt<Answer> {
@@ -40,7 +42,7 @@ final class ResolutionBatcher: Sendable {
         defer { underWay.subtract(1, ordering: .relaxed) }
         // A direct call would lock rows during the turns of others.
         let isDirect = others < Self.maximumDirect && !commit.takesTurns
-        guard !isDirect, grouping != .alone, resolution.kind != .return else { return await resolveAlone(resolution) }
+        guard !isDirect, grouping != .alone else { return await resolveAlone(resolution) }
         if let buckets { return await commit.submit((resolution, buckets), as: resolution.kind, grouping: grouping) }
         switch await lookups.submit(resolution.id, key: resolution.kind) ?? .failure(.cancelledBeforeSending) {
         case .failure(let error):

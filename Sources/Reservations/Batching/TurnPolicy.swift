@@ -23,6 +23,15 @@ struct TurnPolicy {
 
     func takesTurns(at now: ContinuousClock.Instant) -> Bool { end.map { now < $0 } ?? false }
 
+    /// Takes turns for at least as long as the other policy does, and waits and lingers as long.
+    mutating func join(_ other: TurnPolicy, at now: ContinuousClock.Instant) {
+        guard let theirs = other.end, now < theirs else { return }
+        end = max(end ?? theirs, theirs)
+        period = max(period, other.period)
+        wait = max(wait, other.wait)
+        linger = [linger, other.linger].compactMap(\.self).max()
+    }
+
     /// - Parameter duration: how long a batch took, including the wait for its turn.
     mutating func record(duration: Duration) {
         wait = min(max(duration * 2, BatchTimes.turnWaits.lowerBound), BatchTimes.turnWaits.upperBound)

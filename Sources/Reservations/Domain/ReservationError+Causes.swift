@@ -64,10 +64,11 @@ extension ReservationError {
         return error
     }
 
-    static func tooManyBuckets(_ count: Int, maximum: Int, strategy: String) -> ReservationError {
+    static func tooManyBuckets(_ count: Int, maximum: Int, strategy: String, areAdded: Bool = false) -> ReservationError
+    {
         .invalid(
             "/lines",
-            "The cart has \(count) different items, seats or nights; the strategy \"\(strategy)\" allows \(maximum) at most.",
+            "\(areAdded ? "The edit adds" : "The cart has") \(count) different items, seats or nights; the strategy \"\(strategy)\" allows \(maximum) at most.",
             korean: "한 번에 예약할 수 있는 종류는 최대 \(maximum)가지인데 \(count)가지를 요청하셨습니다.")
     }
 

@@ -43,11 +43,13 @@ struct ClosureEdit: Sendable {
     private func step(writing draft: Draft?, since start: ContinuousClock.Instant) async throws(ReservationError)
         -> Step
     {
-        try await caller.withDeadline(editor.operation.rawValue) { () async throws(ReservationError) in
+        let wait: Duration = editor.writer.lockWait(for: draft?.lines ?? [])
+        return try await caller.withDeadline(editor.operation.rawValue, wait: wait) {
+            () async throws(ReservationError) in
             if let draft, let change = try await write(draft) { return .finished(change) }
             switch try await editor.read(followsOrder: true) {
             case .new(let order):
-                if draft != nil { try caller.requireTimeForAnotherRound(since: start) }
+                if draft != nil { try caller.requireTimeForAnotherRound(since: start, wait: wait) }
                 return .runClosure(order)
             case .repeated(let edits, let order):
                 let change: OrderChange = try repetition(of: edits, in: order)

@@ -11,12 +11,25 @@ struct EditWriter {
         try service.limits.build { (limits) throws(ReservationError) in try Cart(merging: lines, limits: limits) }
     }
 
-    /// Refuses a further night that is over, and further units of an item whose waiting line the call would bypass.
+    /// Refuses further units as a new cart would be refused, and those of an item whose waiting line the call would bypass.
     func refusalOfNewUnits(in edit: Edit) -> ReservationError? {
         for line in edit.added where caller.configuration.strategy(for: Cart(trusted: [line])).line != nil {
             return .hasLine(line.bucket.item)
         }
+        if let strategy = strategy(for: edit), let most = strategy.maximumBuckets, edit.added.count > most {
+            return .tooManyBuckets(edit.added.count, maximum: most, strategy: strategy.name, areAdded: true)
+        }
         return caller.pastNights.refusal(of: edit.added)
+    }
+
+    /// The longest that an edit to these lines may wait for a distributed lock.
+    func lockWait(for lines: [Line]) -> Duration {
+        let strategies: [Strategy] = lines.map { caller.configuration.strategy(for: Cart(trusted: [$0])) }
+        return strategies.compactMap { ($0.builtIn as? LockedStrategy)?.options.wait.budget }.max() ?? .zero
+    }
+
+    private func strategy(for edit: Edit) -> Strategy? {
+        edit.added.isEmpty ? nil : caller.configuration.strategy(for: Cart(trusted: edit.added))
     }
 
     func replacement(for edit: Edit, requests: [RequestKey], writeOffActor: String? = nil) -> Replacement {
@@ -28,14 +41,17 @@ struct EditWriter {
     }
 
     func send(_ replacement: Replacement, for edit: Edit) async throws(ReservationError) -> Reservation {
-        let store: any OrderStore = try caller.store(as: (any OrderStore).self)
+        _ = try caller.store(as: (any OrderStore).self)
         let isExchange: Bool = replacement.isReturn && !edit.added.isEmpty
+        let isLive: Bool = edit.old.state == (replacement.isReturn ? .confirmed : .held)
         let seats: [Bucket] = Cart(trusted: edit.lines).seats
         return try await service.resolver.run(operation, on: replacement.id, seats: seats, kept: edit.old.lines) {
-            (id) async throws(StoreError) in
-            var replacement: Replacement = replacement
-            replacement.id = id
-            return try await isExchange ? store.exchange(replacement) : store.replace(replacement)
+            id, grouping in
+            var request = EditRequest(replacement, isExchange: isExchange, added: edit.added, removed: edit.removed)
+            request.replacement.id = id
+            // A reservation that has ended can only give a repetition or a conflict, and neither locks a bucket.
+            guard isLive, id == edit.old.id else { return await service.edits.send(request, by: nil, grouping: .alone) }
+            return await service.edits.send(request, by: strategy(for: edit), grouping: grouping)
         }
     }
 }

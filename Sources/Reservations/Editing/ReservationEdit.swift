@@ -10,7 +10,8 @@ struct ReservationEdit: Sendable {
     func change(to lines: [Line], key: String) async throws(ReservationError) -> Reservation {
         let writer = EditWriter(service: service, operation: .change, actor: agent.actor)
         let (cart, refusal) = try writer.cart(of: lines)
-        return try await caller.withDeadline("change") { () async throws(ReservationError) in
+        return try await caller.withDeadline("change", wait: writer.lockWait(for: cart.lines)) {
+            () async throws(ReservationError) in
             // A reservation's lines never change, so this check is still valid in the later transaction.
             let edit = Edit(try await service.resolver.existing(id, holder: agent.holder), to: cart.lines)
             // A new id would make a payment that is on its way miss the hold.
@@ -27,7 +28,8 @@ struct ReservationEdit: Sendable {
         let editor: OrderEditor = editor(for: .exchange, in: .exchanges, key: key)
         let (cart, refusal) = try editor.writer.cart(of: lines)
         let isSame: @Sendable (Edit) -> Bool = { $0.lines == cart.lines }
-        return try await run(editor, repeating: isSame) { (sale) throws(ReservationError) in
+        let wait: Duration = editor.writer.lockWait(for: cart.lines)
+        return try await run(editor, wait: wait, repeating: isSame) { (sale) throws(ReservationError) in
             if let refusal { throw refusal }
             let edit = Edit(sale, to: cart.lines)
             guard !edit.added.isEmpty else {
@@ -66,10 +68,10 @@ struct ReservationEdit: Sendable {
 
     /// - Parameter isSame: whether an earlier edit with the key is this request.
     private func run(
-        _ editor: OrderEditor, repeating isSame: @escaping @Sendable (Edit) -> Bool,
+        _ editor: OrderEditor, wait: Duration = .zero, repeating isSame: @escaping @Sendable (Edit) -> Bool,
         _ plan: @escaping @Sendable (Reservation) throws(ReservationError) -> Edit
     ) async throws(ReservationError) -> Reservation {
-        try await caller.withDeadline(editor.operation.rawValue) { () async throws(ReservationError) in
+        try await caller.withDeadline(editor.operation.rawValue, wait: wait) { () async throws(ReservationError) in
             let start: ContinuousClock.Instant = caller.clock.now
             while true {
                 switch try await editor.read(followsOrder: false) {

@@ -260,7 +260,7 @@ public final class InMemoryReservationStore: ReservationStore, ClockedStore, Dat
     }
 }
 
-extension InMemoryReservationStore: BatchingStore {
+extension InMemoryReservationStore: EditBatchingStore {
     package var maximumBatchSize: Int { 256 }
     package var concurrentBatches: Int { 4 }
 
@@ -280,7 +280,13 @@ extension InMemoryReservationStore: BatchingStore {
         try await withRows(.resolve) { rows in batch.map { try? Rules(rows).resolve($0) } }
     }
 
-    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+    package func replace(batch: [EditRequest], mode: BatchMode) async throws(StoreError) -> [Result<
+        ResolutionOutcome, StoreError
+    >?] {
+        try await withRows(.resolve) { try EditRules($0).replace(batch: batch) }
+    }
+
+    package func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
         try await withRows(.read) { try $0.buckets(of: ids) }
     }
 }
@@ -288,7 +294,7 @@ extension InMemoryReservationStore: BatchingStore {
 extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
     /// Replaces a confirmed reservation with one for other units. See ``OrderStore/exchange(_:)``.
     public func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
-        try await withRows(.resolve) { try Rules($0).replace(replacement, isExchange: true) }
+        try await withRows(.resolve) { try EditRules($0).replace(replacement, isExchange: true) }
     }
 
     /// Reads all seats of an item, with their locations. See ``SeatingStore/seats(ofItem:)``.
@@ -306,7 +312,7 @@ extension InMemoryReservationStore: OrderStore, InventoryStore, SeatingStore {
 
     /// Ends a reservation and creates a linked one with other lines. See ``OrderStore/replace(_:)``.
     public func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
-        try await withRows(.resolve) { try Rules($0).replace(replacement) }
+        try await withRows(.resolve) { try EditRules($0).replace(replacement) }
     }
 
     /// Reads the orders of these reservations. See ``OrderStore/orders(of:)``.

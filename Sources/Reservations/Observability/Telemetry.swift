@@ -43,13 +43,18 @@ final class Telemetry: Sendable {
     {
         observer?.didClaim(claim, result: result, duration: clock.now - start)
         metrics.attempts(by: strategy.name).increment(by: result.attempts)
-        if result.staleFences > 0 {
-            metrics.staleFences.increment(by: result.staleFences)
+        fenced(staleFences: result.staleFences, fellBack: result.fellBack, by: strategy)
+    }
+
+    /// Reports what went wrong with the distributed lock of a claim or an edit, if anything did.
+    func fenced(staleFences: Int, fellBack: Bool, by strategy: Strategy) {
+        if staleFences > 0 {
+            metrics.staleFences.increment(by: staleFences)
             logger.warning(
                 "A row refused a stale fencing token, and was not changed: check for a lost lease, or a Redis that has lost its data",
-                metadata: ["strategy": "\(strategy.name)", "refused": "\(result.staleFences)"])
+                metadata: ["strategy": "\(strategy.name)", "refused": "\(staleFences)"])
         }
-        if result.fellBack {
+        if fellBack {
             metrics.fallbacks(of: strategy.name).increment()
             guard isDue(nextFallbackWarning) else { return }
             logger.warning(
@@ -66,12 +71,12 @@ final class Telemetry: Sendable {
         }
     }
 
-    /// Warns, at a limited rate, that a claim has waited in vain for its buckets.
+    /// Warns, at a limited rate, that a claim or an edit has waited in vain for its buckets.
     ///
     /// - Parameter reason: the error's message, which names the lock and its holder if they are known.
-    func blocked(_ claim: Claim, by strategy: Strategy, _ reason: String) {
+    func blocked(_ wanted: [Bucket], by strategy: Strategy, _ reason: String) {
         guard isDue(nextBlockedWarning) else { return }
-        let buckets: Logger.MetadataValue = .array(claim.cart.buckets.map { "\($0)" })
+        let buckets: Logger.MetadataValue = .array(wanted.map { "\($0)" })
         logger.warning(
             "Buyers get `busy`, because a bucket is blocked or the store is overloaded",
             metadata: ["buckets": buckets, "strategy": "\(strategy.name)", "reason": "\(reason)"])

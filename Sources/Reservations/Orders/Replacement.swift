@@ -26,6 +26,12 @@ public struct Replacement: Sendable, Hashable {
     ///
     /// It records that in the ledger, as an entry of the kind `stock` with this actor.
     public let writeOffActor: String?
+    /// The token of the distributed lock on the buckets that get additional units, or `nil` if the edit has no such lock.
+    ///
+    /// If one of those buckets has seen a greater token, the store throws ``StoreError/staleFence(_:seen:)``. Otherwise it
+    /// writes the token into those buckets, and into their ledger entries of the kind `hold`. A store may ignore the
+    /// token: it then accepts an edit whose lock has expired, but still cannot oversell.
+    public var fencingToken: Int64?
 
     /// Whether the store only writes the keys.
     var keepsReservation: Bool { successor == nil && !lines.isEmpty }

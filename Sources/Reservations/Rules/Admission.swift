@@ -87,7 +87,7 @@ struct Admission {
         try rows.apply(taken.map { Move(Line($0.key, quantity: $0.value), to: .held) }, fence: fence)
     }
 
-    private var fence: Int64 { if case .fenced(let token) = rule { token } else { 0 } }
+    private var fence: Int64 { rule.fencingToken ?? 0 }
 
     private mutating func state(of bucket: Bucket) throws -> BucketState? {
         if let known = states[bucket] { return known }

@@ -175,50 +175,14 @@ package struct Rules {
         return .done(new)
     }
 
-    /// See ``OrderStore/replace(_:)`` and ``OrderStore/exchange(_:)``.
-    package func replace(_ change: Replacement, isExchange: Bool = false) throws -> ResolutionOutcome {
-        for request in change.requests {
-            if let outcome = try repetition(of: request) { return outcome }
-        }
-        guard let old = try rows.reservation(change.id, holder: change.holder) else { return .notFound }
-        let more: [Line] = change.lines.subtracting(old.lines)
-        let takesTooMuch = change.isReturn && !isExchange && more.contains { $0.quantity > 0 }
-        guard old.state == (change.isReturn ? .confirmed : .held), !takesTooMuch else { return .conflict(old) }
-        var admission = Admission(rows)
-        let shortages = try admission.obstacles(to: more, holder: old.holder)
-        guard shortages.isEmpty else { return .short(shortages) }
-        let result: Reservation = change.keepsReservation ? old : try end(old, by: change, isExchange: isExchange)
-        if let actor = change.writeOffActor {
-            let moves: [Move] = more.filter { $0.quantity < 0 }.map {
-                Move(bucket: $0.bucket, kind: .stock, capacity: $0.quantity)
-            }
-            try rows.post(moves, of: nil, actor: actor)
-        }
-        for request in change.requests { try remember(request, .reservation(result.id)) }
-        return .done(result)
-    }
-
-    /// Returns the successor, or the ended reservation if it gets none.
-    private func end(_ old: Reservation, by change: Replacement, isExchange: Bool) throws -> Reservation {
-        var ended = old.with(change.isReturn ? .returned : .cancelled, at: rows.now)
-        ended.replacedBy = change.successor
-        try write(ended, actor: change.actor)
-        guard let successor = change.successor else { return ended }
-        // See `Reservation.continuesSale`.
-        let deadline = change.isReturn ? min(old.hardDeadline, rows.now) : old.hardDeadline
-        let new = Reservation(
-            id: successor, holder: old.holder, lines: change.lines, state: old.state,
-            expiresAt: min(old.expiresAt, deadline), hardDeadline: deadline, createdAt: rows.now,
-            resolvedAt: change.isReturn ? rows.now : nil
-        ).linked(reference: old.reference, replaces: old.id, isExchange: isExchange)
-        try make(new, actor: change.actor)
-        return new
-    }
-
-    private func make(_ new: Reservation, actor: String) throws {
+    /// Creates a reservation. Only the holds of the buckets in `fences` get a fencing token.
+    func make(_ new: Reservation, actor: String, fences: [Bucket: Int64] = [:]) throws {
         try rows.insert(new)
-        let states: [Reservation.State] = new.state == .held ? [.held] : [.held, .confirmed]
-        try rows.post(states.flatMap { state in new.lines.map { Move($0, to: state) } }, of: new.id, actor: actor)
+        for line in new.lines {
+            try rows.post([Move(line, to: .held)], of: new.id, actor: actor, fence: fences[line.bucket] ?? 0)
+        }
+        guard new.state == .confirmed else { return }
+        try rows.post(new.lines.map { Move($0, to: .confirmed) }, of: new.id, actor: actor)
     }
 
     package func extend(_ change: HoldExtension) throws -> ResolutionOutcome {
@@ -243,7 +207,7 @@ package struct Rules {
         return expired
     }
 
-    private func write(_ ended: Reservation, actor: String) throws {
+    func write(_ ended: Reservation, actor: String) throws {
         try rows.post(ended.lines.map { Move($0, to: ended.storedState) }, of: ended.id, actor: actor)
         try rows.update(ended)
     }
@@ -276,7 +240,7 @@ package struct Rules {
         }
     }
 
-    private func repetition(of request: RequestKey?) throws -> ResolutionOutcome? {
+    func repetition(of request: RequestKey?) throws -> ResolutionOutcome? {
         switch try replay(of: request) {
         case nil: nil
         case .reservation(let reservation): .repeated(reservation)
@@ -285,7 +249,7 @@ package struct Rules {
         }
     }
 
-    private func remember(_ request: RequestKey?, _ answer: RequestRow.State) throws {
+    func remember(_ request: RequestKey?, _ answer: RequestRow.State) throws {
         guard let request else { return }
         var row = RequestRow(request, answer, since: request.isPermanent ? .distantFuture : rows.now)
         // If the request was queued earlier, keep its place, so that its ticket also finds the result.

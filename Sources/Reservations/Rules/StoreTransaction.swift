@@ -64,15 +64,15 @@ extension StoreTransaction {
         return found.seen(at: now)
     }
 
-    /// See ``BatchingStore/buckets(of:)``.
+    /// See ``BatchingStore/buckets(of:for:)``.
     package func buckets(of ids: [ReservationID]) throws -> [[Bucket]] {
         try ids.map { try stored($0)?.lines.map(\.bucket) ?? [] }
     }
 
-    /// Applies the moves to the counters and records them in the ledger, without a fencing token.
-    func post(_ moves: [Move], of reservation: ReservationID?, actor: String) throws {
-        try apply(moves, fence: 0)
-        try enter(moves, of: reservation, actor: actor, fence: 0)
+    /// Applies the moves to the counters and records them in the ledger.
+    func post(_ moves: [Move], of reservation: ReservationID?, actor: String, fence: Int64 = 0) throws {
+        try apply(moves, fence: fence)
+        try enter(moves, of: reservation, actor: actor, fence: fence)
     }
 
     /// Returns a reservation to which another row refers, and throws if it is missing.

@@ -46,6 +46,7 @@ import ServiceLifecycle
 public final class ReservationService: Service, Sendable {
     let caller: StoreCaller
     let resolver: Resolver
+    let edits: EditSender
     let names: NameValidator
     let sweeps: SweepOnRead
     private let reserver: Reserver
@@ -79,7 +80,10 @@ public final class ReservationService: Service, Sendable {
         requests = RequestBuilder(configuration: configuration)
         reserver = Reserver(caller: caller)
         bestSeats = BestSeatReserver(caller: caller, reserver: reserver)
-        resolver = Resolver(caller: caller, alternatives: reserver.alternatives)
+        resolver = Resolver(caller: caller, alternatives: reserver.alternatives) { [reserver] in [reserver.turns] }
+        edits = EditSender(caller: caller) { [reserver, resolver] in
+            [reserver.turns, resolver.turns]
+        }
         names = NameValidator(store: store)
         sweeps = SweepOnRead(caller: caller)
     }
@@ -122,6 +126,7 @@ public final class ReservationService: Service, Sendable {
         reserver = other.reserver
         bestSeats = other.bestSeats
         resolver = other.resolver
+        edits = other.edits
         names = other.names
         sweeps = other.sweeps
     }
@@ -129,7 +134,7 @@ public final class ReservationService: Service, Sendable {
     /// For tests: how many callers wait for a read that has not begun.
     package var waitingReaders: Int { reserver.soldOut.waitingCount + caller.waitingReaders }
     /// For tests: how many callers wait for a batch that has not begun.
-    package var waitingWriters: Int { reserver.waitingCount + resolver.waitingCount }
+    package var waitingWriters: Int { reserver.waitingCount + resolver.waitingCount + edits.waitingCount }
 
     /// The calls that read, edit and list orders.
     public var orders: Orders { Orders(service: self) }
@@ -513,9 +518,11 @@ public final class ReservationService: Service, Sendable {
         if let refusal, key == nil { throw refusal }
         return try await caller.withDeadline("extend") { () async throws(ReservationError) in
             if let refusal, let request = change.request, try await !self.caller.isKnown(request) { throw refusal }
-            return try await self.resolver.run(.extend, on: id, hasKey: key != nil) { (id) async throws(StoreError) in
-                try await self.store.extend(
-                    HoldExtension(id: id, holder: holder, ttl: length, request: change.request))
+            return try await self.resolver.run(.extend, on: id, hasKey: key != nil) { id, _ in
+                await Result { () async throws(StoreError) in
+                    try await self.store.extend(
+                        HoldExtension(id: id, holder: holder, ttl: length, request: change.request))
+                }
             }
         }
     }

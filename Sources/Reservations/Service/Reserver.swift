@@ -35,6 +35,7 @@ final class Reserver: Sendable {
     }
 
     var waitingCount: Int { commit?.claims.waitingCount ?? 0 }
+    var turns: TurnPolicy? { commit?.claims.turns }
 
     /// Holds a claim's cart with a strategy that has no waiting line.
     func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
@@ -69,7 +70,7 @@ final class Reserver: Sendable {
         }
         caller.telemetry.claimed(claim, result, by: strategy, since: start)
         if let error = result.error, error.code == .busy {
-            caller.telemetry.blocked(claim, by: strategy, error.message)
+            caller.telemetry.blocked(claim.cart.buckets, by: strategy, error.message)
         }
         let outcome = try result.outcome.mapError(retry.explain).get()
         if retry.wasInDoubt, outcome.refusal != nil {

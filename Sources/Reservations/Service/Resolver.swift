@@ -24,15 +24,16 @@ final class Resolver: Sendable {
     /// `nil` for a store that takes no batches.
     private let batcher: ResolutionBatcher?
 
-    init(caller: StoreCaller, alternatives: SeatAlternatives) {
+    init(caller: StoreCaller, alternatives: SeatAlternatives, turnsOfOthers: @escaping TurnsOfOthers) {
         self.caller = caller
         self.alternatives = alternatives
         batcher = (caller.store as? any BatchingStore).map {
-            ResolutionBatcher(store: $0, stallTime: caller.configuration.stallTime)
+            ResolutionBatcher(store: $0, stallTime: caller.configuration.stallTime, turnsOfOthers: turnsOfOthers)
         }
     }
 
     var waitingCount: Int { batcher?.waitingCount ?? 0 }
+    var turns: TurnPolicy? { batcher?.turns }
 
     /// The reservation, or the one that a late confirmation made in its place. Anybody's when `holder` is `nil`.
     func find(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation? {
@@ -69,7 +70,7 @@ final class Resolver: Sendable {
         return try await decide(
             Operation(kind), on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil,
             countsSeats: countsSeats, onlyRepeating: request
-        ) { id, grouping in
+        ) { (id, grouping) -> GroupedAttempt<ResolutionBatcher.Answer> in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
             CallSpan.current?.record(batchSize: 1)
@@ -82,14 +83,12 @@ final class Resolver: Sendable {
     /// - Parameters:
     ///   - seats: those that a change asks for. Alternatives are offered for them.
     ///   - kept: the lines that a change begins with, for the sentence of its refusal.
-    func run(
+    func run<Try: Attempt>(
         _ operation: Operation, on id: ReservationID, seats: [Bucket] = [], kept: [Line] = [], hasKey: Bool = true,
-        _ body: (ReservationID) async throws(StoreError) -> ResolutionOutcome
-    ) async throws(ReservationError) -> Reservation {
+        _ attempt: (ReservationID, Grouping) async -> Try
+    ) async throws(ReservationError) -> Reservation where Try.Outcome == ResolutionOutcome {
         do {
-            return try await decide(operation, on: id, seats: seats, hasKey: hasKey, onlyRepeating: nil) { id, _ in
-                await .alone { () async throws(StoreError) in try await body(id) }
-            }
+            return try await decide(operation, on: id, seats: seats, hasKey: hasKey, onlyRepeating: nil, attempt)
         } catch {
             throw error.keeping(kept)
         }
@@ -97,11 +96,11 @@ final class Resolver: Sendable {
 
     /// - Parameter request: if given, a reservation that another request has ended in the same way is a conflict, not a
     ///   repetition. Otherwise two returns of the same units would both be refunded.
-    private func decide(
+    private func decide<Try: Attempt>(
         _ operation: Operation, on id: ReservationID, seats: [Bucket], hasKey: Bool, payment: String? = nil,
         countsSeats: Bool = false, onlyRepeating request: RequestName?,
-        _ attempt: (ReservationID, Grouping) async -> GroupedAttempt<ResolutionBatcher.Answer>
-    ) async throws(ReservationError) -> Reservation {
+        _ attempt: (ReservationID, Grouping) async -> Try
+    ) async throws(ReservationError) -> Reservation where Try.Outcome == ResolutionOutcome {
         let start = caller.clock.now
         var retry = caller.makeRetry()
         func send(_ id: ReservationID) async throws(ReservationError) -> ResolutionOutcome {

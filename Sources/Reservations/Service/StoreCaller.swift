@@ -64,8 +64,10 @@ final class StoreCaller: Sendable {
     }
 
     /// Ends a call that keeps asking the application's closure again. No single deadline covers such a call.
-    func requireTimeForAnotherRound(since start: ContinuousClock.Instant) throws(ReservationError) {
-        guard let limit = timeLimit(wait: .zero), clock.now - start >= limit else { return }
+    func requireTimeForAnotherRound(since start: ContinuousClock.Instant, wait: Duration = .zero)
+        throws(ReservationError)
+    {
+        guard let limit = timeLimit(wait: wait), clock.now - start >= limit else { return }
         throw ReservationError(
             .busy,
             "The order has changed each time that your closure ran, and the call has exceeded its `timeout` of \(limit). "

@@ -70,6 +70,8 @@ public enum ClaimRule: Sendable, Hashable {
     ///
     /// If a bucket has already seen a greater token, the outcome is ``ClaimOutcome/staleFence(_:seen:)``.
     case fenced(token: Int64)
+
+    var fencingToken: Int64? { if case .fenced(let token) = self { token } else { nil } }
 }
 
 /// A store's decision on a claim.

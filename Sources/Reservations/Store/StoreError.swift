@@ -63,6 +63,8 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
         case exhausted
         /// The condition of the terms at this index does not hold.
         case itemChanged(index: Int)
+        /// A bucket has refused an edit, because it has seen this greater fencing token.
+        case staleFence(seen: Int64)
     }
 
     /// Creates an error. You need this initializer only to implement a store or a strategy.
@@ -80,6 +82,20 @@ public struct StoreError: Error, Sendable, CustomStringConvertible {
         self.message = message
         self.attempts = max(attempts, 0)
     }
+
+    /// Returns the error with which a store refuses a ``Replacement/fencingToken``. Its code is ``Code/busy``, and the
+    /// service repeats the edit under a new lock.
+    ///
+    /// - Parameters:
+    ///   - bucket: the bucket that has seen a greater token.
+    ///   - seen: that token.
+    /// - Returns: an error without an effect.
+    public static func staleFence(_ bucket: Bucket, seen: Int64) -> StoreError {
+        StoreError(.busy, "\(bucket) has seen a greater fencing token than that of the edit's lock.").with(
+            .staleFence(seen: seen))
+    }
+
+    package var refusingFence: Int64? { if case .staleFence(let seen) = detail { seen } else { nil } }
 
     /// Whether the store was busy, and the call has time left to try again.
     var isContention: Bool { code == .busy && detail != .exhausted }

@@ -41,73 +41,36 @@ extension BuiltInStrategy {
     }
 }
 
-/// The claims that a strategy brings to the store together.
-struct ClaimBatch: Sendable {
-    var members: [BatchMember<Claim>]
-    /// A ``BatchingStore``, unless the claim is alone.
-    let store: any ReservationStore
-    let clock: RuntimeClock
-    var mode: BatchMode = .wait
-    /// After how long a write stops holding up other calls; `nil` for never.
-    var stallTime: Duration?
-    /// For how many stall times the write keeps its lease.
-    var stallFactor: Int = 1
-    /// Whether this is a single claim that bypasses the scheduler, and so cannot be left out.
-    var isAlone: Bool = false
+typealias ClaimBatch = WriteBatch<Claim>
 
-    /// The distinct buckets of all carts, sorted.
-    var buckets: [Bucket] { Set(members.lazy.flatMap(\.request.cart.buckets)).sorted() }
+extension Claim: StockRequest {
+    var wantedBuckets: [Bucket] { cart.buckets }
+    var changedBuckets: [Bucket] { cart.buckets }
 
-    /// The same batch with only some of its members.
-    func keeping(_ indices: [Int]) -> ClaimBatch {
-        var part = self
-        part.members = indices.map { members[$0] }
-        return part
-    }
-
-    /// Sends the claims to the store in one transaction.
-    func send(by rule: ClaimRule) async -> [StrategyResult] {
-        let answers = await members.send(
-            mode: mode,
+    static func send(_ batch: ClaimBatch, by rule: ClaimRule) async -> [StrategyResult] {
+        let answers = await batch.members.send(
+            mode: batch.mode,
             one: { (claim) async throws(StoreError) -> ClaimAnswer? in
-                if isAlone { return try await store.attempt(claim, by: rule) }
-                return try await (store as? any BatchingStore)?.attempt(onlyMember: claim, by: rule)
+                if batch.isAlone { return try await batch.store.attempt(claim, by: rule) }
+                return try await (batch.store as? any BatchingStore)?.attempt(onlyMember: claim, by: rule)
             },
             many: { (claims) async throws(StoreError) in
-                try await (store as? any BatchingStore)?.attempt(batch: claims, by: rule, mode: mode)
+                try await (batch.store as? any BatchingStore)?.attempt(batch: claims, by: rule, mode: batch.mode)
                     ?? claims.map { _ in nil }
             })
         return answers.map { answer in
             switch answer {
             case .success(let answer):
                 var result = StrategyResult(.success(answer.outcome), attempts: answer.attempts)
-                if case .fenced(let token) = rule { result.fencingToken = token }
+                result.fencingToken = rule.fencingToken
                 if case .staleFence = answer.outcome { result.staleFences = 1 }
                 return result
             case .failure(let error): return StrategyResult(error)
             }
         }
     }
-
-    /// Fails claims that never reached the store. Unless the error has another detail, they count as having used up
-    /// their wait.
-    func fail(with error: StoreError) -> [StrategyResult] {
-        members.map { _ in StrategyResult(.failure(error.with(error.detail ?? .exhausted)), attempts: 0) }
-    }
 }
 
-extension StrategyResult: Attempt {
-    init(_ error: StoreError) {
-        self.init(.failure(error), attempts: error.attempts)
-    }
-
-    /// Returns this result with the counters of an earlier try added.
-    func following(_ earlier: StrategyResult?) -> StrategyResult {
-        guard let earlier else { return self }
-        var result = self
-        result.attempts += earlier.attempts
-        result.staleFences += earlier.staleFences
-        result.fellBack = fellBack || earlier.fellBack
-        return result
-    }
+extension StrategyResult: StrategyAnswer {
+    var refusingFence: Int64? { if case .success(.staleFence(_, let seen)) = outcome { seen } else { nil } }
 }

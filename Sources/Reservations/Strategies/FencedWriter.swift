@@ -6,9 +6,9 @@ import RedisLocks
 /// A write that stalls gives up its lease and goes on. That is safe, because the rows refuse it once a later holder has
 /// written.
 final class FencedWriter: Sendable {
-    struct Write {
-        var results: [StrategyResult]
-        /// The indices of the claims whose token was refused after the write had stalled.
+    struct Write<Answer> {
+        var results: [Answer]
+        /// The indices of the members whose token was refused after the write had stalled.
         var overtaken: [Int] = []
     }
 
@@ -31,8 +31,10 @@ final class FencedWriter: Sendable {
     }
 
     /// - Parameter releaseEarly: is called if the write stalls.
-    func write(_ batch: ClaimBatch, under lease: Lease, releaseEarly: @escaping @Sendable () async -> Void) async
-        -> Write
+    func write<Request>(
+        _ batch: WriteBatch<Request>, under lease: Lease, releaseEarly: @escaping @Sendable () async -> Void
+    ) async
+        -> Write<Request.Answer>
     {
         guard let stallTime = batch.stallTime else { return Write(results: await send(batch, under: lease)) }
         let clock: RuntimeClock = batch.clock
@@ -51,10 +53,12 @@ final class FencedWriter: Sendable {
             await releaseEarly()
             return wasValid
         }
-        var write: Write = Write(results: await send(batch, under: lease))
+        var write = Write(results: await send(batch, under: lease))
         watchdog.cancel()
         // A write that timed out on a locked row does not show that this process is slow.
-        let wasAnswered: Bool = write.results.contains { $0.error == nil || $0.error?.detail == .leftOut }
+        let wasAnswered: Bool = write.results.contains {
+            $0.error == nil || $0.error?.detail == .leftOut || $0.refusingFence != nil
+        }
         let time: Duration = min(clock.now - start, BatchTimes.slowestWrite)
         let wasSlow: Bool = wasAnswered && time.isSlow(for: stallTime)
         slowWrite.withLock { $0 = wasSlow ? (time, clock.now + time * BatchTimes.gapFraction) : nil }
@@ -67,16 +71,10 @@ final class FencedWriter: Sendable {
         return write
     }
 
-    private func send(_ batch: ClaimBatch, under lease: Lease) async -> [StrategyResult] {
-        let results: [StrategyResult] = await batch.send(by: .fenced(token: lease.fencingToken))
+    private func send<Request>(_ batch: WriteBatch<Request>, under lease: Lease) async -> [Request.Answer] {
+        let results: [Request.Answer] = await batch.send(by: .fenced(token: lease.fencingToken))
         // If Redis has lost its tokens, every further try is refused until they are raised.
         if let seen = results.compactMap(\.refusingFence).max() { await lease.raiseTokens(above: seen) }
         return results
-    }
-}
-
-extension StrategyResult {
-    fileprivate var refusingFence: Int64? {
-        if case .success(.staleFence(_, let seen)) = outcome { seen } else { nil }
     }
 }

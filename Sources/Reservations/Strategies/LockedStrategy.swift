@@ -28,16 +28,16 @@ final class LockedStrategy: BuiltInStrategy {
     var mixesItems: Bool { !locks.isCluster }
     var maximumBatchBuckets: Int? { mixesItems ? BatchLocks.maximumNames : maximumBuckets }
 
-    func attempt(_ batch: ClaimBatch) async -> [StrategyResult] {
+    func attempt<Request>(_ batch: WriteBatch<Request>) async -> [Request.Answer] {
         let blocked: Set<Bucket> = await blockedBuckets(of: batch)
         var pending: [Int] = batch.members.indices.filter {
-            blocked.isDisjoint(with: batch.members[$0].request.cart.buckets)
+            blocked.isDisjoint(with: batch.members[$0].request.wantedBuckets)
         }
-        var results: [StrategyResult] = batch.fail(with: .unfitForBatch)
-        var batch: ClaimBatch = batch
+        var results: [Request.Answer] = batch.fail(with: .unfitForBatch)
+        var batch: WriteBatch<Request> = batch
         // The repetition of an overtaken write does not count as a try.
         while !pending.isEmpty {
-            let write: FencedWriter.Write = await decide(batch.keeping(pending))
+            let write: FencedWriter.Write<Request.Answer> = await decide(batch.keeping(pending))
             for (index, result) in zip(pending, write.results) { results[index] = result.following(results[index]) }
             pending = write.overtaken.map { pending[$0] }
             batch.stallFactor *= BatchTimes.stallGrowth
@@ -47,10 +47,12 @@ final class LockedStrategy: BuiltInStrategy {
 
     /// Locks, writes with the token, and releases. Fails with `busy` if another holder has the lock, and with
     /// `unavailable` if Redis is unreachable.
-    private func writeUnderLock(_ batch: ClaimBatch) async -> Result<FencedWriter.Write, StoreError> {
+    private func writeUnderLock<Request>(_ batch: WriteBatch<Request>) async -> Result<
+        FencedWriter.Write<Request.Answer>, StoreError
+    > {
         await writer.awaitEndOfGap(on: batch.clock)
         let (turn, wait) = await turnAndWait(for: batch)
-        var write: FencedWriter.Write?
+        var write: FencedWriter.Write<Request.Answer>?
         var lockError: (any Error)?
         do {
             try await batchLocks.withLock(names(of: batch), wait: wait, waitsForBlocked: batch.mode == .wait) { lease in
@@ -70,7 +72,7 @@ final class LockedStrategy: BuiltInStrategy {
     }
 
     /// Chooses between the write under the lock and the fallback.
-    private func decide(_ batch: ClaimBatch) async -> FencedWriter.Write {
+    private func decide<Request>(_ batch: WriteBatch<Request>) async -> FencedWriter.Write<Request.Answer> {
         if let results = await resultsBeforeLocking(batch) { return .init(results: results) }
         // Without a fallback, every claim must wait for Redis.
         if mayFallBack, breaker.isOpen { return await writeWithoutLock(batch) }
@@ -84,14 +86,14 @@ final class LockedStrategy: BuiltInStrategy {
         }
     }
 
-    private func writeWithoutLock(_ batch: ClaimBatch) async -> FencedWriter.Write {
-        var results: [StrategyResult] = await batch.send(by: .atomic)
+    private func writeWithoutLock<Request>(_ batch: WriteBatch<Request>) async -> FencedWriter.Write<Request.Answer> {
+        var results: [Request.Answer] = await batch.send(by: .atomic)
         for index in results.indices { results[index].fellBack = true }
         return .init(results: results)
     }
 
     /// The buckets whose carts a batch that does not wait must leave out.
-    private func blockedBuckets(of batch: ClaimBatch) async -> Set<Bucket> {
+    private func blockedBuckets<Request>(of batch: WriteBatch<Request>) async -> Set<Bucket> {
         guard batch.mode != .wait else { return [] }
         let indices: [Int] = await batchLocks.indicesOfBlocked(names(of: batch))
         guard !indices.isEmpty else { return [] }
@@ -100,27 +102,28 @@ final class LockedStrategy: BuiltInStrategy {
     }
 
     /// Returns `nil` if the batch should go on to take its lock.
-    private func resultsBeforeLocking(_ batch: ClaimBatch) async -> [StrategyResult]? {
-        let buckets: [Bucket] = batch.buckets
-        guard await known.contains(buckets, in: batch.store) else {
+    private func resultsBeforeLocking<Request>(_ batch: WriteBatch<Request>) async -> [Request.Answer]? {
+        guard await known.contains(batch.buckets, in: batch.store) else {
             // No lock is needed to refuse an unknown bucket. If the bucket is being created, its row still prevents
             // overselling.
             return batch.members.count == 1 ? await batch.send(by: .atomic) : batch.fail(with: .unfitForBatch)
         }
+        guard batch.mode == .wait else { return nil }
         // A cart that waited for a row under its lease would delay the buyers of its other items.
-        guard batch.mode == .wait, buckets.first?.item != buckets.last?.item else { return nil }
+        let buckets: [Bucket] = Set(batch.members.lazy.flatMap(\.request.changedBuckets)).sorted()
+        guard buckets.first?.item != buckets.last?.item else { return nil }
         do throws(StoreError) {
             try await (batch.store as? any BatchingStore)?.awaitBuckets(buckets)
             return nil
         } catch {
-            return batch.members.map { _ in StrategyResult(error) }
+            return batch.members.map { _ in Request.Answer(error) }
         }
     }
 
     /// Takes the turn if the batch needs it, and returns how long the batch may wait for its lock.
     ///
     /// Batches wait for the turn first, so that a release wakes requests for one name instead of requests for 128.
-    private func turnAndWait(for batch: ClaimBatch) async -> (turn: Lease?, wait: Wait) {
+    private func turnAndWait<Request>(for batch: WriteBatch<Request>) async -> (turn: Lease?, wait: Wait) {
         switch batch.mode {
         case .wait:
             return (nil, options.wait)
@@ -134,20 +137,24 @@ final class LockedStrategy: BuiltInStrategy {
         }
     }
 
-    private func names(of batch: ClaimBatch) -> [String] { batch.buckets.map { options.prefix + $0.lockName } }
+    private func names<Request>(of batch: WriteBatch<Request>) -> [String] {
+        batch.buckets.map { options.prefix + $0.lockName }
+    }
 
     private var mayFallBack: Bool { options.whenUnavailable == .fallback }
 
     /// The loss of a lease cancels its statement. A caller who did not cancel gets `busy` instead.
-    private static func reportingLostLease(_ result: StrategyResult, to member: BatchMember<Claim>) -> StrategyResult {
+    private static func reportingLostLease<Request: StockRequest>(
+        _ result: Request.Answer, to member: BatchMember<Request>
+    ) -> Request.Answer {
         guard let error = result.error, error.code == .cancelled, !Task.isCancelled, !member.isCancelled else {
             return result
         }
         let lost = StoreError(.busy, "The lock was lost before the store responded.", effect: error.effect)
-        return StrategyResult(.failure(lost), attempts: result.attempts)
+        return Request.Answer(.failure(lost), attempts: result.attempts)
     }
 
-    private func storeError(for error: (any Error)?, in batch: ClaimBatch) -> StoreError {
+    private func storeError<Request>(for error: (any Error)?, in batch: WriteBatch<Request>) -> StoreError {
         guard let error = error as? LockError, error.code != .cancelled, !Task.isCancelled else {
             return StoreError(.cancelled, "The task was cancelled while it waited for the lock.")
         }
@@ -167,7 +174,7 @@ final class LockedStrategy: BuiltInStrategy {
         }
     }
 
-    private func openBreaker(after error: LockError, in batch: ClaimBatch) -> StoreError {
+    private func openBreaker<Request>(after error: LockError, in batch: WriteBatch<Request>) -> StoreError {
         breaker.open(on: batch.clock) { [batchLocks, names = names(of: batch)] in
             await batchLocks.awaitNodes(for: names)
         }

@@ -57,7 +57,7 @@ package enum SchemaSource {
         redis_locks_postgresql_audit, redis_locks_postgresql_queue, redis_locks_postgresql_decide,
         redis_locks_postgresql_inventory, redis_locks_postgresql_orders, redis_locks_postgresql_erase,
         redis_locks_postgresql_seats, redis_locks_postgresql_row_locks, redis_locks_postgresql_interface,
-        redis_locks_postgresql_payments, redis_locks_postgresql_lock_last,
+        redis_locks_postgresql_payments, redis_locks_postgresql_lock_last, redis_locks_postgresql_edit,
     ].map(text)
 
     /// What a migration runs, in this order. A part with a version is for schemas below that version, and the others are for all.

@@ -6,6 +6,24 @@
 -- nights, quantities and versions. Member m requests the lines firsts[m] to lasts[m], and members with equal carts
 -- share their lines. `outcomes` is NULL for each member that is not decided yet.
 
+-- The first of these buckets that has seen a greater token, as JSON, or NULL if there is none.
+CREATE OR REPLACE FUNCTION stale_fence(p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_token bigint) RETURNS text
+    LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+    RETURN (
+        SELECT json_build_object(
+            'bucket', json_build_object('kind', l.kind, 'item', l.item, 'label', l.label, 'night', l.night),
+            'seen', b.fence)::text
+        FROM unnest(p_kinds, p_items, p_labels, p_nights) WITH ORDINALITY AS l(kind, item, label, night, position),
+            LATERAL (
+                SELECT * FROM bucket x
+                WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
+            ) b
+        WHERE b.fence > p_token
+        ORDER BY l.position LIMIT 1);
+END
+$$;
+
 -- Returns the reason why a cart cannot be held now, or NULL if there is none. Writes nothing. The reasons are checked
 -- in the order of the store's contract: the holder's limit, a stale fence, a changed version, shortages, and the window
 -- of sale.
@@ -26,18 +44,8 @@ BEGIN
         answer := NULL;
     END IF;
     IF p_token IS NOT NULL THEN
-        SELECT json_build_object(
-            'bucket', json_build_object('kind', l.kind, 'item', l.item, 'label', l.label, 'night', l.night),
-            'seen', b.fence)::text
-        INTO answer
-        FROM unnest(p_kinds, p_items, p_labels, p_nights) WITH ORDINALITY AS l(kind, item, label, night, position),
-            LATERAL (
-                SELECT * FROM bucket x
-                WHERE x.item = l.item AND x.label = l.label AND x.night = l.night AND x.kind = l.kind OFFSET 0
-            ) b
-        WHERE b.fence > p_token
-        ORDER BY l.position LIMIT 1;
-        IF FOUND THEN
+        answer := stale_fence(p_kinds, p_items, p_labels, p_nights, p_token);
+        IF answer IS NOT NULL THEN
             outcome := 'staleFence';
             RETURN;
         END IF;

@@ -100,11 +100,13 @@ DECLARE
     one record;
 BEGIN
     WITH keyed AS MATERIALIZED (
-        SELECT DISTINCT ON (1, 2) p_callers[m] COLLATE "C" AS caller, p_keys[m] COLLATE "C" AS key, m
+        SELECT DISTINCT ON (1, 2) p_callers[m] COLLATE "C" AS caller, p_keys[m] COLLATE "C" AS key, m, p_operations[m] AS operation
         FROM unnest(p_members) m WHERE p_keys[m] IS NOT NULL ORDER BY 1, 2, m
     ), inserted AS (
-        INSERT INTO request AS r (caller, key, operation, fingerprint, state, reservation_id)
-        SELECT k.caller, k.key, p_operations[k.m], p_fingerprints[k.m], 'done', p_ids[k.m] FROM keyed k
+        INSERT INTO request AS r (caller, key, operation, fingerprint, state, reservation_id, since)
+        SELECT k.caller, k.key, k.operation, p_fingerprints[k.m], 'done', p_ids[k.m],
+            CASE WHEN is_permanent(k.operation) THEN 'infinity' ELSE now() END
+        FROM keyed k
         ON CONFLICT (caller, key) DO UPDATE SET since = r.since WHERE false
         RETURNING r.caller, r.key
     )

@@ -62,35 +62,23 @@ BEGIN
             seats := array_append(seats, p_kinds[line] = 'seat');
         END LOOP;
     END LOOP;
-    PERFORM insert_lines(ids, holders, ends, buckets, quantities, seats, p_token);
+    PERFORM write_lines(ids, holders, ends, buckets, quantities, seats, array_fill(coalesce(p_token, 0), ARRAY[cardinality(ids)]));
     taken := sum_by_bucket(buckets, quantities);
     bucket_ids := taken.ids;
     sums := taken.sums;
 END
 $$;
 
--- Gives new reservations their units. The caller has locked the buckets. The arguments are those of `insert_lines`.
-CREATE OR REPLACE FUNCTION take_units(
-    p_ids uuid[], p_actors text[], p_ends timestamptz[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_token bigint
-) RETURNS void LANGUAGE plpgsql AS $$
-DECLARE
-    taken CONSTANT record := sum_by_bucket(p_buckets, p_quantities);
-BEGIN
-    PERFORM insert_lines(p_ids, p_actors, p_ends, p_buckets, p_quantities, p_seats, p_token);
-    PERFORM add_held(taken.ids, taken.sums, p_token);
-END
-$$;
-
 -- Writes the lines and ledger entries of new reservations. Each array has an element for each line. Several unnest()
 -- calls in one SELECT list advance together, and avoid the copy that unnest() in FROM makes.
-CREATE OR REPLACE FUNCTION insert_lines(
-    p_ids uuid[], p_actors text[], p_ends timestamptz[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_token bigint
+CREATE OR REPLACE FUNCTION write_lines(
+    p_ids uuid[], p_actors text[], p_ends timestamptz[], p_buckets bigint[], p_quantities bigint[], p_seats boolean[], p_fences bigint[]
 ) RETURNS void LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
     INSERT INTO reservation_line (reservation_id, bucket_id, quantity, exclusive, expires_at)
     SELECT unnest(p_ids), unnest(p_buckets), unnest(p_quantities), unnest(p_seats), unnest(p_ends);
     INSERT INTO ledger (bucket_id, reservation_id, phase, kind, held_delta, fence, actor)
-    SELECT unnest(p_buckets), unnest(p_ids), 1, 'hold', unnest(p_quantities), coalesce(p_token, 0), unnest(p_actors);
+    SELECT unnest(p_buckets), unnest(p_ids), 1, 'hold', unnest(p_quantities), unnest(p_fences), unnest(p_actors);
 END
 $$;
 

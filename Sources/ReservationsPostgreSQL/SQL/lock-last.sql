@@ -63,7 +63,7 @@ BEGIN
 END
 $$;
 
--- Takes the turn. Before that, it confirms or cancels as many of the members as it can, and returns those.
+-- Takes the turn. Before that, it resolves as many of the members as it can, and returns those.
 CREATE OR REPLACE FUNCTION resolve_before_turn(
     p_kind text, p_ids uuid[], p_holders text[], p_actors text[], p_keys text[], INOUT members int[], OUT answers text[]
 ) LANGUAGE plpgsql AS $$
@@ -84,6 +84,21 @@ EXCEPTION WHEN SQLSTATE 'RS005' THEN
 END
 $$;
 
+-- The buckets that these members must lock before they write for them.
+CREATE OR REPLACE FUNCTION scarce_buckets(p_members int[], p_firsts int[], p_lasts int[], p_buckets bigint[], p_quantities bigint[])
+    RETURNS bigint[] LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+    -- A bucket needs this many times the units that the batch wants, because other batches may get their turns first.
+    ample CONSTANT int := 16;
+BEGIN
+    RETURN obstructed_buckets() || ARRAY(
+        SELECT w.id FROM (
+            SELECT p_buckets[n] AS id, sum(p_quantities[n]) AS units
+            FROM unnest(p_members) m, generate_series(p_firsts[m], p_lasts[m]) n WHERE p_quantities[n] > 0 GROUP BY 1
+        ) w WHERE (SELECT b.capacity - b.held - b.sold FROM bucket b WHERE b.id = w.id) < w.units * ample);
+END
+$$;
+
 -- Returns those of the undecided members that can be granted without a look at their locked buckets, the time at which
 -- their holds begin, and the time at which the first of their sales closes. It locks their holders. It refuses nobody:
 -- `admit` decides the other members.
@@ -93,8 +108,6 @@ CREATE OR REPLACE FUNCTION clear_claims(
     OUT members int[], OUT moment timestamptz, OUT deadline timestamptz
 ) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
-    -- A bucket needs this many times the units that the batch wants, because other batches may get their turns first.
-    ample CONSTANT int := 16;
     -- The wait for the turn may use up a tenth of a hold's time.
     shortest_ttl CONSTANT bigint := extract(epoch FROM turn_wait() * 10) * 1000000;
     is_restricted CONSTANT boolean := cardinality(array_remove(p_allowances, NULL)) > 0;
@@ -108,11 +121,7 @@ DECLARE
     units bigint;
     allowance bigint;
 BEGIN
-    scarce := obstructed_buckets() || ARRAY(
-        SELECT w.id FROM (
-            SELECT p_buckets[n] AS id, sum(p_quantities[n]) AS units
-            FROM unnest(candidates) c, generate_series(p_firsts[c], p_lasts[c]) n GROUP BY 1
-        ) w WHERE (SELECT b.capacity - b.held - b.sold FROM bucket b WHERE b.id = w.id) < w.units * ample);
+    scarce := scarce_buckets(candidates, p_firsts, p_lasts, p_buckets, p_quantities);
     -- Only a holder's first member qualifies, because the later ones depend on its outcome.
     candidates := ARRAY(
         SELECT c FROM unnest(candidates) c

@@ -1,8 +1,8 @@
--- Confirms or cancels many holds in one transaction.
+-- Confirms or cancels many holds, or returns many sales, in one transaction.
 -- Statements are split at a semicolon before an empty line, so a function's body must have no empty lines.
 
--- Confirms or cancels those of the members that are ordinary live holds, and returns them with their answers and their
--- earliest expiry. The caller must pass `buckets` and `quantities` to `settle_counters`.
+-- Ends those of the members that are ordinary live holds or, for a return, sales. Returns them with their answers and
+-- their earliest expiry. The caller must pass `buckets` and `quantities` to `settle_counters`.
 -- With p_locks_last, it locks no bucket, and leaves out the holds that should not wait for that until the turn.
 CREATE OR REPLACE FUNCTION end_holds(
     p_kind text, p_ids uuid[], p_holders text[], p_actors text[], p_keys text[], p_locks_last boolean,
@@ -19,9 +19,10 @@ DECLARE
     units record;
     moment timestamptz;
 BEGIN
-    SELECT array_agg(m), array_agg(r.id), array_agg(r.holder), array_agg(r.expires_at) INTO members, ids, holders, ends
+    SELECT array_agg(m), array_agg(r.id), array_agg(r.holder), array_agg(CASE p_kind WHEN 'return' THEN 'infinity' ELSE r.expires_at END)
+    INTO members, ids, holders, ends
     FROM unnest(members) m, LATERAL (SELECT * FROM reservation x WHERE x.id = p_ids[m] OFFSET 0 FOR NO KEY UPDATE SKIP LOCKED) r
-    WHERE r.state = 'held' AND r.holder = coalesce(p_holders[m], r.holder);
+    WHERE r.state = CASE p_kind WHEN 'return' THEN 'confirmed' ELSE 'held' END AND r.holder = coalesce(p_holders[m], r.holder);
     units := units_of(ids);
     -- Lock the holders. Otherwise a claim could count a hold as expired before this commits, and exceed the buyer's
     -- limit.
@@ -48,7 +49,7 @@ BEGIN
         RETURN;
     END IF;
     UPDATE reservation r
-    SET state = CASE p_kind WHEN 'confirm' THEN 'confirmed' ELSE 'cancelled' END, resolved_at = moment,
+    SET state = CASE p_kind WHEN 'confirm' THEN 'confirmed' WHEN 'cancel' THEN 'cancelled' ELSE 'returned' END, resolved_at = moment,
         reference = coalesce(r.reference, CASE p_kind WHEN 'confirm' THEN split_part(p_keys[array_position(p_ids, r.id)], chr(31), -1) END)
     WHERE r.id = ANY (ids);
     PERFORM settle_lines(ids, p_kind, ARRAY(SELECT p_actors[m] FROM unnest(members) m));
@@ -58,7 +59,7 @@ BEGIN
 END
 $$;
 
--- Runs as its own transaction. Confirms or cancels (p_kind) the members that are ordinary live holds, and returns a row
+-- Runs as its own transaction. Confirms, cancels or returns (p_kind) the members that are ordinary, and returns a row
 -- for each. A member without a row has changed nothing, and must call `resolve`. That applies to a repeated request, a
 -- conflict, a late confirmation, and a reservation or holder that another transaction has locked. So the batch waits
 -- only for the turn, keys and buckets.

@@ -44,12 +44,13 @@ func answer(_ words: [String], _ store: any QueueingReservationStore) async thro
                         let holder = "till \(buyer) \(number)"
                         let extras = (0..<number % 4).map { Line(.counted("extra \($0)")) }
                         let cart = [Line(.counted("item \(number % 12)"))] + extras
-                        do throws(ReservationError) {
-                            _ = try await service.confirm(service.reserve(cart, for: holder, key: "k").id, for: holder)
+                        let first = buyer.isMultiple(of: 2) ? cart : [Line(.counted("bag"))]
+                        do {
+                            let id = try await service.reserve(first, for: holder, key: "k").id
+                            let change = try await service.orders.editCart(id, for: holder, key: "k") { $0 = cart }
+                            _ = try await service.confirm(change.order.current.id, for: holder)
                             sold += 1
-                        } catch {
-                            guard error.code.name == "out-of-stock" else { throw error }
-                        }
+                        } catch let error as ReservationError where error.code.name == "out-of-stock" {}
                     }
                     return sold
                 }

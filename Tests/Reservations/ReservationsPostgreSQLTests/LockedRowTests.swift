@@ -110,7 +110,8 @@ struct LockedRowTests {
         case "confirm": _ = try await service.confirm(hold.id, for: hold.holder, key: "payment")
         case "cancel": _ = try await service.cancel(hold.id, for: hold.holder)
         case "return": _ = try await service.giveBack(hold.id, for: hold.holder)
-        case "change": _ = try await service.orders.change(hold.id, to: [locked], for: hold.holder, key: "change")
+        case "change":
+            _ = try await service.orders.change(hold.id, to: [hold.lines[0]], for: hold.holder, key: "change")
         default: try await service.restock(locked.bucket, by: 1, actor: "stock", key: "delivery")
         }
     }

@@ -273,6 +273,7 @@ struct PlanTests {
         let rest = try await shop.giveBack(Line(limited), of: shop.confirm(cart))
         try await shop.giveBack(Line(limited), of: rest)
         try await shop.service.orders.editSale(rest.id, for: "ann", key: "broken", restocking: false) { $0 = [] }
+        try await editInTurns(shop, limited)
         let orders = (shop.rig.store as? PostgreSQLReservationStore)?.client
         _ = try await orders?.query("SELECT * FROM reservation_order WHERE reservation_id = $1", ["\(cart.id)"])
         for query in [
@@ -285,6 +286,17 @@ struct PlanTests {
         _ = try await shop.service.ledger(ofItem: "limited", limit: 100)
         try await shop.service.inventory.count([StockCount("limited", onHand: 10)], actor: "x", key: "\(rest.id)")
         try await shop.service.eraseHolder(shop.buy(Line(limited), by: "bob").holder)
+    }
+
+    private static func editInTurns(_ shop: ShopChecker, _ bucket: Bucket) async throws {
+        for token in [nil, Int64.max] {
+            var replacement = Replacement(
+                id: try await shop.hold(Line(bucket)).id, holder: "ann", isReturn: false, successor: .make(),
+                lines: [Line(.counted("a"))], actor: "ann", requests: [key("edit-cart")])
+            replacement.fencingToken = token
+            _ = try await (shop.rig.store as? PostgreSQLReservationStore)?.replace(
+                batch: [EditRequest(replacement, isExchange: false)], mode: .takeTurn(wait: .seconds(1)))
+        }
     }
 
     private static func expireOne(_ store: PostgreSQLReservationStore, _ bucket: Bucket) async throws {

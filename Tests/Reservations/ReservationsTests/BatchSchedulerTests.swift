@@ -155,6 +155,16 @@ struct BatchSchedulerTests {
         }
     }
 
+    @Test("A policy that joins another takes turns until the later of their ends", arguments: [(0, 3), (1, 3), (3, 0)])
+    func join(secondsLater: Int, remaining: Int) {
+        var (leader, follower) = (TurnPolicy(), TurnPolicy())
+        leader.record(members: 8, skipped: 8, at: start)
+        leader.record(duration: .seconds(1))
+        follower.join(leader, at: start + .seconds(secondsLater))
+        #expect((0..<9).count { follower.takesTurns(at: start + .seconds($0)) } == remaining)
+        #expect((follower.wait == leader.wait) == (remaining > 0))
+    }
+
     @Test("The scheduler's queues are independent, and a queue ends with its last batch")
     func queues() throws {
         var scheduler = Scheduler()

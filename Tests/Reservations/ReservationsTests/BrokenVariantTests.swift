@@ -34,6 +34,9 @@ struct BrokenVariantTests {
         BrokenStore("F10: late in silence", StoreConformance.latePayment) { ConfirmsLateInSilence(memory: $0) },
         BrokenStore("F10: late twice", StoreConformance.latePayment) { ReplacesEachTime(inner: $0) },
         BrokenStore("F11: fences ignored", StoreConformance.staleHolder, .locked) { IgnoresFences(inner: $0) },
+        BrokenStore("F11: fences of edits ignored", StoreConformance.staleEditor, .locked) {
+            IgnoresFencesOfEdits(orders: $0)
+        },
         BrokenStore("F13: no limit", StoreConformance.hoarding) { HasNoHoldLimit(inner: $0) },
         BrokenStore("F13: limit counted apart", StoreConformance.hoarding) { CountsHoldsApart(memory: $0) },
         BrokenStore("F14: sums written", StoreConformance.lostUpdates) { ReadsThenWritesSums(memory: $0) },

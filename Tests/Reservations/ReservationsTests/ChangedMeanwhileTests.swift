@@ -32,7 +32,9 @@ private struct HookedStore: StoreWrapper, SeatingStore, BatchingStore {
         try await memory.resolve(batch: batch, mode: mode)
     }
 
-    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] { try await memory.buckets(of: ids) }
+    func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
+        try await memory.buckets(of: ids, for: kind)
+    }
 
     func shortages(for claims: [Claim]) async throws(StoreError) -> [[Shortage]] {
         try await hooked("shortages", memory.shortages(for: claims))

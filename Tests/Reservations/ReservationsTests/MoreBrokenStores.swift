@@ -224,3 +224,15 @@ struct ComparesTexts: StoreWrapper {
         return holder == nil || found?.holder == holder ? found : nil
     }
 }
+
+struct IgnoresFencesOfEdits: OrderStoreWrapper {
+    let orders: any OrderStore
+
+    var inner: any ReservationStore { orders }
+
+    func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        var unfenced = replacement
+        unfenced.fencingToken = nil
+        return try await orders.replace(unfenced)
+    }
+}

@@ -40,9 +40,11 @@ struct TortureTests {
         #expect(lines.last == "ok", "\(lines.joined(separator: "\n"))")
     }
 
-    @Test("The torture test catches rows that ignore the token, by a write that follows one with a greater token")
-    func withoutFence() async throws {
-        let lines = try await torture("--store", "postgresql", "--seconds", "3", "--mutant", "fence")
+    @Test(
+        "The torture test catches rows that ignore the token, by a write that follows one with a greater token",
+        arguments: ["fence", "editFence"])
+    func withoutFence(mutant: String) async throws {
+        let lines = try await torture("--store", "postgresql", "--seconds", "3", "--mutant", mutant)
         #expect(lines.last == "FAILED", "\(lines.joined(separator: "\n"))")
         #expect(lines.contains { $0.hasPrefix("BAD ") && $0.contains(" after ") })
         #expect(lines.contains { $0.contains("oversell 0, lost 0, duplicates 0, deadlocks 0, audit findings 0") })

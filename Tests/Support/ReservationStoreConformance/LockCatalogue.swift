@@ -5,7 +5,7 @@ import Synchronization
 /// Known failures of distributed locks. The rig's strategy must use the rig's locks, with the names `rsv:` + bucket.
 extension StoreConformance {
     package static let lockCatalogue: [ConformanceCheck] = [
-        holderInLockName, releasedBeforeCommit, partialLocks, staleHolder, waiterWalksAway,
+        holderInLockName, releasedBeforeCommit, partialLocks, staleHolder, staleEditor, waiterWalksAway,
     ]
 
     /// Reported as hoangdaochuz/booking#27.
@@ -107,6 +107,28 @@ extension StoreConformance {
         try await rig.expect(seat, held: 1)
     }
 
+    package static let staleEditor = ConformanceCheck(
+        "F11: The row refuses the edit of a holder that was paused past its lease"
+    ) {
+        rig in
+        let (seat, mug) = try await (rig.stock(.seat("hall", "A1"), 1), rig.stock(.counted("mug"), 1))
+        guard let loseLease = rig.loseLease, let orders = rig.store as? any OrderStore else {
+            throw ContractViolation("The rig cannot end leases, or has no orders.")
+        }
+        let store = PausingEditStore(orders: orders)
+        let service = try rig.lockKeepingService(over: store)
+        let hold = try await rig.hold([Line(mug)], by: "paused")
+        async let paused = service.orders.editCart(hold.id, for: "paused", key: "click") { $0[seat] = 1 }
+        await store.arrived.wait()
+        try await loseLease("rsv:" + seat.lockName)
+        try await service.cancel(service.reserve([Line(seat)], for: "quick").id, for: "quick")
+        // The seat is free again, so only the fence shows that the paused holder is too late.
+        store.resume.open()
+        try same(try await paused.added, [Line(seat)], "The edit under a new lease")
+        try same(store.refused.value, 1, "Edits of the paused holder that the row refused")
+        try await rig.expect(seat, held: 1)
+    }
+
     /// Reported as aws-solutions/virtual-waiting-room-on-aws#154.
     package static let waiterWalksAway = ConformanceCheck(
         "F12: A cancelled waiter does not block the waiters behind it"
@@ -142,5 +164,28 @@ extension StoreConformance {
         let served = try await third.value.held != nil
         limit.cancel()
         try check(served, "The buyer behind the cancelled waiter was not served.")
+    }
+}
+
+/// Stops edits at a gate, and then sends them even if their task is cancelled, as a process that was paused does.
+private struct PausingEditStore: OrderStoreWrapper {
+    let orders: any OrderStore
+    let arrived = Gate()
+    let resume = Gate()
+    let refused = Tally()
+
+    var inner: any ReservationStore { orders }
+
+    func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        arrived.open()
+        await resume.wait()
+        return try await Task { () -> Result<ResolutionOutcome, StoreError> in
+            do throws(StoreError) {
+                return .success(try await orders.replace(replacement))
+            } catch {
+                if error.refusingFence != nil { refused.add() }
+                return .failure(error)
+            }
+        }.value.get()
     }
 }

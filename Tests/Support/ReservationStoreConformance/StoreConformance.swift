@@ -21,11 +21,13 @@ package enum StoreConformance {
     }
 
     /// The contract of ``BatchingStore``.
-    package static var batchingStoreChecks: [ConformanceCheck] { BatchChecks.all }
+    package static var batchingStoreChecks: [ConformanceCheck] { BatchChecks.all + EditBatchChecks.all }
 
     /// The guarantees of a call that is committed together with others. They use the service, so run them for each
     /// strategy.
-    package static var groupCommitChecks: [ConformanceCheck] { GroupCommitChecks.all + ManyItemChecks.all }
+    package static var groupCommitChecks: [ConformanceCheck] {
+        GroupCommitChecks.all + ManyItemChecks.all + SharedEditChecks.all
+    }
 
     /// The part of the failure catalogue that is about distributed locks. It needs a strategy that uses ``Rig/locks``.
     package static var lockChecks: [ConformanceCheck] { lockCatalogue }

@@ -87,12 +87,14 @@ struct MixedShop {
     }
 
     /// The release sells twelve items, while this process sells them in batches of several items. Each cart also has
-    /// up to three popular extras, so that the batches of both processes overlap.
+    /// up to three popular extras, so that the batches of both processes overlap. Half of the buyers get their
+    /// carts through an edit.
     private func sellSeveralItems() async throws {
         let items: [Bucket] = (0..<12).map { .counted("item \($0)") }
         try await service.inventory.set(items.map { StockLevel($0, capacity: 60) }, actor: "test")
         let extras: [Bucket] = (0..<3).map { .counted("extra \($0)") }
-        try await service.inventory.set(extras.map { StockLevel($0, capacity: 1_000) }, actor: "test")
+        try await service.inventory.set(
+            (extras + [.counted("bag")]).map { StockLevel($0, capacity: 1_000) }, actor: "test")
         try commands.fileHandleForWriting.write(contentsOf: Data("rush\n".utf8))
         let sales: [Reservation] = try await withThrowingTaskGroup(of: [Reservation].self) { [service] group in
             for buyer in 0..<48 {
@@ -100,14 +102,14 @@ struct MixedShop {
                     var sales: [Reservation] = []
                     for number in 0..<12 {
                         let holder = "buyer \(buyer) \(number)"
-                        do throws(ReservationError) {
-                            let index = (buyer + number) % 12
-                            let cart = [items[index]] + extras.prefix(index % 4)
-                            let hold = try await service.reserve(cart.map { Line($0) }, for: holder, key: "k")
-                            sales.append(try await service.confirm(hold.id, for: holder))
-                        } catch {
-                            guard error.code.name == "out-of-stock" else { throw error }
-                        }
+                        let index = (buyer + number) % 12
+                        let cart = ([items[index]] + extras.prefix(index % 4)).map { Line($0) }
+                        let first = buyer.isMultiple(of: 2) ? cart : [Line(.counted("bag"))]
+                        do {
+                            let id = try await service.reserve(first, for: holder, key: "k").id
+                            let change = try await service.orders.editCart(id, for: holder, key: "k") { $0 = cart }
+                            sales.append(try await service.confirm(change.order.current.id, for: holder))
+                        } catch let error as ReservationError where error.code.name == "out-of-stock" {}
                     }
                     return sales
                 }
@@ -121,6 +123,7 @@ struct MixedShop {
         try same(try await store.states(of: extras).map(\.sold), [540, 360, 180], "Sold extras")
         let batches = Dictionary(grouping: sales, by: \.createdAt).values
         try check(batches.contains { Set($0.map(\.lines)).count > 1 }, "No batch had several items.")
+        try check(batches.contains { $0.count { $0.replaces != nil } > 1 }, "No batch had several edits.")
     }
 
     private func refusePayment() async throws {

@@ -37,7 +37,7 @@ default:
     say(
         """
         usage: reservation-worker torture [--store postgresql|sqlite] [--line yes] [--seconds N] [--workers N]
-                   [--mutant fence|failing|forgetful|twice]
+                   [--mutant fence|editFence|failing|forgetful|twice]
                reservation-worker line-steps [--store postgresql|sqlite]
                (and what tests start: consumer, line-owner, open, hang, buy, hostile-environment, torture-buyer, mixed-shop)
         """)

@@ -27,7 +27,8 @@ struct Checkout {
             }
         }
         if options.contains("return") {
-            units -= try await service.giveBack(hold.id, for: hold.holder, key: "return").units
+            let key: String? = options.contains("without-key") ? nil : "return"
+            units -= try await service.giveBack(hold.id, for: hold.holder, key: key).units
         }
     }
 

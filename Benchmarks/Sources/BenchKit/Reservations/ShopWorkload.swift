@@ -56,6 +56,7 @@ struct ShopWorkload {
     private static let checkouts: [(title: String, options: [String])] = [
         ("confirmed", ["confirm"]), ("never edited", ["pay"]), ("always edited", ["pay", "edit"]),
         ("extended", ["pay", "extend"]), ("exchanged", ["pay", "edit-sale"]), ("returned", ["pay", "return"]),
+        ("returned without a key", ["pay", "return", "without-key"]),
     ]
 
     private static let otherCheckouts: [Situation] = checkouts.flatMap { title, options in

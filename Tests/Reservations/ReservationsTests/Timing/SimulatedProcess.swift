@@ -59,7 +59,9 @@ final class SimulatedStore: StoreWrapper, BatchingStore, ClockedStore {
         try await store.resolve(batch: batch, mode: mode)
     }
 
-    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] { try await store.buckets(of: ids) }
+    func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
+        try await store.buckets(of: ids, for: kind)
+    }
 
     private func isBlocked(_ buckets: [Bucket]) -> Bool {
         conditions.withLock { $0.blockedRow.map(buckets.contains) ?? false }

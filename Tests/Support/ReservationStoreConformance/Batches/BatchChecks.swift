@@ -169,14 +169,15 @@ enum BatchChecks {
         try same(
             try await rig.store.hasRequest(RequestName(caller: "cid", key: "late")), false,
             "Whether the key of a refused confirmation is recorded")
-        try same(try await rig.batchingStore.buckets(of: [unknown, holds[1]]), [[], [shirt]], "The buckets")
+        try same(
+            try await rig.batchingStore.buckets(of: [unknown, holds[1]], for: .confirm), [[], [shirt]], "The buckets")
     }
 }
 
 extension Rig {
-    var batchingStore: any BatchingStore {
+    var batchingStore: any EditBatchingStore {
         get throws {
-            guard let store = store as? any BatchingStore else {
+            guard let store = store as? any EditBatchingStore else {
                 throw ContractViolation("The store does not support batches.")
             }
             return store

@@ -2,28 +2,30 @@ import Reservations
 import Synchronization
 
 /// Wraps a batching store. A test can observe each write, delay it or make it fail.
-package final class BatchProbe: StoreWrapper, BatchingStore {
+package final class BatchProbe: OrderStoreWrapper, EditBatchingStore {
     package typealias Hook = @Sendable (_ holders: [String], _ buckets: [Bucket]) async -> StoreError?
 
-    private let batching: any BatchingStore
+    private let batching: any EditBatchingStore
     private let before: Hook
     private let after: Hook
     private let sizes = Mutex<[Int]>([])
     private let locked: Mutex<(buckets: Set<Bucket>, gate: Gate)> = Mutex(([], Gate()))
     private let silence: Mutex<Gate?> = Mutex(nil)
+    private let afterOrders = Mutex<@Sendable ([ReservationID]) async -> StoreError?>({ _ in nil })
     private let waits: Tally = Tally()
-    /// Counts the batches of claims that were sent in the mode `.takeTurn`.
+    /// Counts the batches of claims and edits that were sent in the mode `.takeTurn`.
     let turns: Tally = Tally()
     private let reads: Tally = Tally()
 
     /// - Parameter after: runs after the write, so its error is thrown although the write has taken effect.
-    package init(_ store: any BatchingStore, before: @escaping Hook, after: @escaping Hook = { _, _ in nil }) {
+    package init(_ store: any EditBatchingStore, before: @escaping Hook, after: @escaping Hook = { _, _ in nil }) {
         batching = store
         self.before = before
         self.after = after
     }
 
     package var inner: any ReservationStore { batching }
+    package var orders: any OrderStore { batching }
     package var maximumBatchSize: Int { batching.maximumBatchSize }
     package var concurrentBatches: Int { batching.concurrentBatches }
     package var settlingTime: Duration { .zero }
@@ -74,23 +76,50 @@ package final class BatchProbe: StoreWrapper, BatchingStore {
     }
 
     package func resolve(_ resolution: Resolution) async throws(StoreError) -> ResolutionOutcome {
-        try await write([resolution.actor], batching.buckets(of: [resolution.id])[0]) { () async throws(StoreError) in
+        try await write([resolution.actor], batching.buckets(of: [resolution.id], for: resolution.kind)[0]) {
+            () async throws(StoreError) in
             try await inner.resolve(resolution)
         }
     }
 
     package func resolve(batch: [Resolution], mode: BatchMode) async throws(StoreError) -> [ResolutionOutcome?] {
-        try await write(batch.map(\.actor), batching.buckets(of: batch.map(\.id)).flatMap(\.self)) {
+        try await write(batch.map(\.actor), batching.buckets(of: batch.map(\.id), for: batch[0].kind).flatMap(\.self)) {
             () async throws(StoreError) in
             try await batching.resolve(batch: batch, mode: mode)
         }
     }
 
-    package func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] {
+    package func replace(batch: [EditRequest], mode: BatchMode) async throws(StoreError) -> [Result<
+        ResolutionOutcome, StoreError
+    >?] {
+        if case .takeTurn = mode { turns.add() }
+        return try await write(batch.map(\.replacement.holder), []) { () async throws(StoreError) in
+            try await batching.replace(batch: batch, mode: mode)
+        }
+    }
+
+    package func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+        try await write([replacement.holder], []) { () async throws(StoreError) in
+            try await batching.replace(replacement)
+        }
+    }
+
+    /// The hook can delay the answer of each read of orders, or replace it with an error.
+    func afterReadingOrders(_ hook: @escaping @Sendable ([ReservationID]) async -> StoreError?) {
+        afterOrders.withLock { $0 = hook }
+    }
+
+    package func orders(of ids: [ReservationID]) async throws(StoreError) -> [ReservationID: Order] {
+        let found = try await batching.orders(of: ids)
+        if let error = await afterOrders.withLock({ $0 })(ids) { throw error }
+        return found
+    }
+
+    package func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
         let gate = silence.withLock { $0.take() }
         reads.add()
         await gate?.wait()
-        return try await batching.buckets(of: ids)
+        return try await batching.buckets(of: ids, for: kind)
     }
 
     private func write<Answer>(

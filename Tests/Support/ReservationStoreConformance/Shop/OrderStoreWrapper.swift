@@ -1,38 +1,39 @@
 import Reservations
 
 /// Wraps an ``OrderStore``, and forwards every call that the wrapper does not implement itself.
-protocol OrderStoreWrapper: StoreWrapper, OrderStore {
+package protocol OrderStoreWrapper: StoreWrapper, OrderStore {
     var orders: any OrderStore { get }
 }
 
 extension OrderStoreWrapper {
-    func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+    package func replace(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await orders.replace(replacement)
     }
 
-    func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
+    package func exchange(_ replacement: Replacement) async throws(StoreError) -> ResolutionOutcome {
         try await orders.exchange(replacement)
     }
 
-    func orders(of ids: [ReservationID]) async throws(StoreError) -> [ReservationID: Order] {
+    package func orders(of ids: [ReservationID]) async throws(StoreError) -> [ReservationID: Order] {
         try await orders.orders(of: ids)
     }
 
-    func results(of names: [RequestName]) async throws(StoreError) -> [RequestResult] {
+    package func results(of names: [RequestName]) async throws(StoreError) -> [RequestResult] {
         try await orders.results(of: names)
     }
 
-    func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
+    package func erase(holder: String, pseudonym: String) async throws(StoreError) -> ErasureOutcome {
         try await orders.erase(holder: holder, pseudonym: pseudonym)
     }
 
-    func reservations(matching query: ReservationQuery, after last: ReservationID?, limit: Int) async throws(StoreError)
+    package func reservations(matching query: ReservationQuery, after last: ReservationID?, limit: Int)
+        async throws(StoreError)
         -> [Reservation]
     {
         try await orders.reservations(matching: query, after: last, limit: limit)
     }
 
-    func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
+    package func events(after cursor: Int64, limit: Int) async throws(StoreError) -> EventPage {
         try await orders.events(after: cursor, limit: limit)
     }
 }

@@ -19,7 +19,7 @@ import TestSupport
 /// decided LINE TOKEN FROM    it has decided a batch of a waiting line, read from position FROM
 /// rewinding LINE TOKEN       it is about to rewind a waiting line
 /// inside                     it holds a lock, and is about to write under it
-/// batch KIND                 the store got several claims, resolutions or items together, or a batch took turns
+/// batch KIND                 the store got several claims, resolutions, edits or items together, or a batch took turns
 /// stale                      a row has refused a write, because it had seen a greater token
 /// order JSON                 a regular's receipt
 /// broken SENTENCE            an invariant was violated
@@ -69,7 +69,7 @@ struct Buyer {
         sellOut = SellOut(store: try PostgreSQLReservationStore(url: options["store"] ?? ""))
     }
 
-    private static func store(at place: String) async throws -> any BatchingStore {
+    private static func store(at place: String) async throws -> any EditBatchingStore {
         guard place.hasPrefix("postgresql:") else { return try await SQLiteReservationStore.open(place) }
         var pool = PostgreSQLReservationStore.Configuration()
         pool.maximumConnections = 2
@@ -94,7 +94,7 @@ struct Buyer {
         }
     }
 
-    /// Runs enough concurrent buyers to form batches, one regular, late payers, and parties that ask for the best seats.
+    /// Runs enough concurrent buyers to form batches, one regular, late payers, editors of carts, and parties that ask for the best seats.
     func run() async throws {
         guard let line else { return await buy(lanes: 8) }
         try await line.running { await buy(lanes: 8) }
@@ -106,7 +106,12 @@ struct Buyer {
             group.addTask { await racer.run() }
             group.addTask { await sellOut?.run(as: name) }
             for lane in 0..<4 { group.addTask { await payer.run(lane: lane) } }
-            if line == nil { group.addTask { await seatParties() } }
+            if line == nil {
+                group.addTask { await seatParties() }
+                for lane in 0..<4 {
+                    group.addTask { await CartEditor(service: service, name: "\(name).\(lane)").run() }
+                }
+            }
             for lane in 0..<lanes {
                 group.addTask {
                     if lane == 0, let again { await purchase(again) }
@@ -244,14 +249,15 @@ enum TortureTimes {
     static let pause = Duration.milliseconds(1_100)
 }
 
-/// A store that delays fenced claims and ignores their cancellation, as if each had been sent just before its process
+/// A store that delays fenced writes and ignores their cancellation, as if each had been sent just before its process
 /// was paused.
-private struct LateStore: StoreWrapper, BatchingStore {
-    let batching: any BatchingStore
+private struct LateStore: OrderStoreWrapper, EditBatchingStore {
+    let batching: any EditBatchingStore
     /// A deliberate bug that the torture must detect.
     let mutant: Torture.Mutant?
 
     var inner: any ReservationStore { batching }
+    var orders: any OrderStore { batching }
     var maximumBatchSize: Int { batching.maximumBatchSize }
     /// Few batches, so that the buyers of one process fill them.
     var concurrentBatches: Int { min(batching.concurrentBatches, 2) }
@@ -266,7 +272,9 @@ private struct LateStore: StoreWrapper, BatchingStore {
         return try await batching.resolve(batch: batch, mode: mode)
     }
 
-    func buckets(of ids: [ReservationID]) async throws(StoreError) -> [[Bucket]] { try await batching.buckets(of: ids) }
+    func buckets(of ids: [ReservationID], for kind: Resolution.Kind) async throws(StoreError) -> [[Bucket]] {
+        try await batching.buckets(of: ids, for: kind)
+    }
 
     func claim(_ claim: Claim, by rule: ClaimRule) async throws(StoreError) -> ClaimOutcome {
         try failIfMutant(on: [claim])
@@ -287,6 +295,18 @@ private struct LateStore: StoreWrapper, BatchingStore {
         }
         for case .staleFence? in answers.map({ $0?.outcome }) { say("stale") }
         return answers
+    }
+
+    func replace(batch: [EditRequest], mode: BatchMode) async throws(StoreError) -> [Result<
+        ResolutionOutcome, StoreError
+    >?] {
+        if batch.count > 1 { say("batch edits") }
+        let rule = batch.first?.replacement.fencingToken.map(ClaimRule.fenced) ?? .atomic
+        let decisions = try await late(under: rule) { () async throws(StoreError) in
+            try await batching.replace(batch: batch, mode: mode)
+        }
+        for case .failure(let error)? in decisions where error.refusingFence != nil { say("stale") }
+        return decisions
     }
 
     /// The holder decides, so that a claim that has failed its batch also fails alone.

@@ -21,6 +21,8 @@ struct Torture {
     enum Mutant: String {
         /// Neither the rows nor the waiting lines check the token.
         case fence
+        /// The rows check the tokens of holds, but not those of edits.
+        case editFence
         /// A waiting line sometimes decides a request twice.
         case twice
         /// The store fails now and then.
@@ -83,6 +85,7 @@ struct Torture {
                         try await FenceMutant.apply(to: store)
                         try await FenceMutant.applyToLine(of: store)
                     }
+                    if mutant == .editFence { try await FenceMutant.applyToEdits(of: store) }
                     return try await run(store, at: cluster.url, cluster, redis)
                 }
             case .sqlite:
@@ -161,8 +164,9 @@ struct Torture {
         // Inject each fault early on, and then choose at random.
         var plan = ["stop", "kill", "redis", "stop", "database", "stop", "kill"]
         // A missing fence shows only when holders are paused.
-        let deeds = mutant == .fence ? ["stop"] : ["stop", "stop", "stop", "kill", "kill", "redis", "database"]
-        if mutant == .fence { plan = [] }
+        let lacksFence = mutant == .fence || mutant == .editFence
+        let deeds = lacksFence ? ["stop"] : ["stop", "stop", "stop", "kill", "kill", "redis", "database"]
+        if lacksFence { plan = [] }
         while try await isToGoOn(since: start, store) {
             // An extended run only pauses holders, because nobody gets a lock for 12 s after each restart of Redis.
             if plan.isEmpty, ContinuousClock.now - start > .seconds(seconds) { plan = ["stop"] }
@@ -204,7 +208,8 @@ struct Torture {
                 || !book.all.receipts.missing.isEmpty || book.all.races == 0
         // A single finding may be due to a report of a rewind that has not arrived yet.
         case .fence where isLine: return book.all.linesBroken.count < 2
-        case .fence: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).fencesBroken.isEmpty
+        case .fence, .editFence:
+            return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).fencesBroken.isEmpty
         case .twice: return try await TortureVerdict.of(store, TortureBook.Contents(), items: 0).duplicates.isEmpty
         case .failing, .forgetful: return book.all.broken.isEmpty
         }
@@ -218,7 +223,7 @@ struct Torture {
         await sellOut(in: store)?.hasHappened() == false
     }
 
-    private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 4 }
+    private var lacksBatches: Bool { !isLine && book.all.groupCommits.count < 5 }
 
     private var lacksParties: Bool { !book.all.held.contains { $0.holder.hasPrefix(TortureHall.partyPrefix) } }
 

@@ -148,7 +148,7 @@ struct TortureVerdict {
                 capacities[entry.bucket, default: 0] += entry.capacityDelta
                 guard entry.kind == .hold, let id = entry.reservation else { continue }
                 // Regulars have many reservations, so their receipts are checked instead. A late sale is a second one, too.
-                if ![Regular.prefix, LatePayer.prefix, CartRacer.prefix, "operator"].contains(
+                if ![Regular.prefix, LatePayer.prefix, CartRacer.prefix, CartEditor.prefix, "operator"].contains(
                     where: entry.actor.hasPrefix)
                 {
                     reservations[entry.actor, default: []].insert(id)

@@ -161,9 +161,9 @@ struct InventoryQueries {
     /// Commits the flag first, so that the wait which follows is for a fixed set of writers.
     private func close(_ item: String, actor: String) async throws(StoreError) -> Bool {
         let rows: Rows = try await store.write("SELECT write_closed($1, true, $2)", [item, actor], isUrgent: true)
-        guard let isChange = rows[0, 0] else { return false }
+        guard rows[0, 0] != nil else { return false }
         do {
-            _ = try await store.write("SELECT await_item($1, $2)", [item, isChange], isUrgent: true)
+            _ = try await store.write("SELECT await_item($1)", [item], isUrgent: true)
             return true
         } catch {
             throw StoreError(

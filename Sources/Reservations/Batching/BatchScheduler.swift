@@ -51,7 +51,7 @@ struct BatchScheduler<Key: Hashable, Call> {
         var tickAt: ContinuousClock.Instant?
     }
 
-    private typealias Waiter = (call: Call, buckets: [Int])
+    private typealias Waiter = (call: Call, buckets: [Int], lines: Int)
     private typealias Running = (number: Int, buckets: Set<Int>, role: BatchRole, stallsAt: ContinuousClock.Instant?)
 
     private struct Queue {
@@ -94,7 +94,7 @@ struct BatchScheduler<Key: Hashable, Call> {
                 if holdsBack(waiter.buckets) {
                     passed.append(waiter)
                 } else {
-                    lines += waiter.buckets.count
+                    lines += waiter.lines
                     buckets.formUnion(waiter.buckets)
                     guard taken.isEmpty || lines <= limits.lines && buckets.count <= limits.buckets else { break }
                     taken.append(waiter)
@@ -142,17 +142,20 @@ struct BatchScheduler<Key: Hashable, Call> {
 
     func isActive(_ key: Key) -> Bool { queues[key] != nil }
 
-    /// - Parameter limits: the limits to use if the key has no queue yet.
+    /// - Parameters:
+    ///   - lines: how many lines the call writes, if that is not one for each bucket.
+    ///   - limits: the limits to use if the key has no queue yet.
     mutating func add(
-        _ call: Call, buckets: [Int], to key: Key, limits: @autoclosure () -> BatchLimits,
+        _ call: Call, buckets: [Int], lines: Int? = nil, to key: Key, limits: @autoclosure () -> BatchLimits,
         at now: ContinuousClock.Instant
     ) -> Actions {
         var queue = queues.removeValue(forKey: key) ?? newQueue(limits: limits(), at: now)
+        let waiter: Waiter = (call, buckets, lines ?? buckets.count)
         guard queue.hasFreePlace, !queue.holdsBack(buckets) else {
-            queue.waiting.append((call, buckets))
+            queue.waiting.append(waiter)
             return store(&queue, as: key, starting: [])
         }
-        return store(&queue, as: key, starting: [start([(call, buckets)], in: &queue, at: now)])
+        return store(&queue, as: key, starting: [start([waiter], in: &queue, at: now)])
     }
 
     mutating func finish(_ batch: Batch, in key: Key, skipped: Int = 0, at now: ContinuousClock.Instant) -> Actions {

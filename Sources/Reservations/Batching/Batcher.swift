@@ -43,10 +43,10 @@ final class Batcher<Key: Hashable & Sendable, Request: Sendable, Answer: Sendabl
 
     /// Returns the answer, or `nil` if the task was cancelled before the request was sent. A call that need not wait
     /// runs in the caller's task.
-    func submit(_ request: Request, key: Key, buckets: [Bucket] = []) async -> Answer? {
+    func submit(_ request: Request, key: Key, buckets: [Bucket] = [], lines: Int? = nil) async -> Answer? {
         let call: Call = (BatchMember(request), buckets.map(\.hashValue), Promise())
         let actions = scheduler.withLock {
-            $0.add(call, buckets: call.buckets, to: key, limits: limits(key), at: clock.now)
+            $0.add(call, buckets: call.buckets, lines: lines, to: key, limits: limits(key), at: clock.now)
         }
         if let batch = actions.start.first { return await run(batch, key: key).first }
         perform(actions, key: key)

@@ -68,8 +68,12 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
 
     /// Sends a write in one batch.
     ///
-    /// - Parameter mixesItems: whether writes of this kind may share a batch with those for other items.
-    func submit(_ request: Request, as kind: Kind, grouping: Grouping, mixesItems: Bool = true) async -> Reply {
+    /// - Parameters:
+    ///   - mixesItems: whether writes of this kind may share a batch with those for other items.
+    ///   - lines: how many lines the request writes, if that is not one for each bucket.
+    func submit(_ request: Request, as kind: Kind, grouping: Grouping, mixesItems: Bool = true, lines: Int? = nil) async
+        -> Reply
+    {
         joinTurns()
         let buckets = bucketsOf(request)
         var queue = QueueKey(kind: kind, buckets: buckets)
@@ -78,7 +82,7 @@ final class GroupCommit<Kind: Hashable & Sendable, Request: Sendable, Answer: At
             let isAnyItem = mixesItems && grouping != .sameItems
             queue = QueueKey(kind: kind, buckets: isAnyItem ? [] : Self.items(of: buckets))
         }
-        guard var reply = await batcher.submit(request, key: queue, buckets: buckets) else {
+        guard var reply = await batcher.submit(request, key: queue, buckets: buckets, lines: lines) else {
             return Reply(.failure(.cancelledBeforeSending), attempts: 0)
         }
         if reply.error != nil { reply.batch?.queueTakesTurns = takesTurns }

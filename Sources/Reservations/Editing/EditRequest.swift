@@ -3,14 +3,20 @@ package struct EditRequest: Sendable {
     package var replacement: Replacement
     /// Whether it is for ``OrderStore/exchange(_:)``.
     package let isExchange: Bool
-    let wantedBuckets: [Bucket]
-    let changedBuckets: [Bucket]
+    /// The units that the edit adds and removes. Only the service needs them.
+    let added: [Line]
+    let removed: [Line]
+
+    var wantedBuckets: [Bucket] { added.map(\.bucket) }
+    var changedBuckets: [Bucket] { (added + removed).map(\.bucket).sorted() }
+    /// The store also writes the lines that stay the same.
+    var writtenLines: Int { replacement.lines.count + removed.count }
 
     package init(_ replacement: Replacement, isExchange: Bool, added: [Line] = [], removed: [Line] = []) {
         self.replacement = replacement
         self.isExchange = isExchange
-        wantedBuckets = added.map(\.bucket)
-        changedBuckets = (added + removed).map(\.bucket).sorted()
+        self.added = added
+        self.removed = removed
     }
 
     func sendAlone(to store: any OrderStore) async throws(StoreError) -> ResolutionOutcome {

@@ -22,12 +22,14 @@ final class EditSender: Sendable {
     }
 
     private let caller: StoreCaller
+    private let soldOut: SoldOutCheck
     /// `nil` for a store that takes no batches.
     private let batching: (commit: GroupCommit<Kind, EditRequest, EditRequest.Answer>, store: any EditBatchingStore)?
 
-    init(caller: StoreCaller, turnsOfOthers: @escaping TurnsOfOthers) {
+    init(caller: StoreCaller, soldOut: SoldOutCheck, turnsOfOthers: @escaping TurnsOfOthers) {
         let stallTime: Duration = caller.configuration.stallTime
         self.caller = caller
+        self.soldOut = soldOut
         batching = (caller.store as? any EditBatchingStore).map { store in
             let commit = GroupCommit<Kind, EditRequest, EditRequest.Answer>(
                 store: store, stallTime: stallTime, buckets: \.changedBuckets,
@@ -47,17 +49,23 @@ final class EditSender: Sendable {
     ///
     /// - Parameter strategy: the strategy of the lines that the edit adds, or `nil` if it adds none.
     func send(_ request: EditRequest, by strategy: Strategy?, grouping: Grouping) async -> Reply {
+        let unlocked = Kind(isSale: request.replacement.isReturn, locked: nil)
         guard let strategy, let locked = strategy.builtIn as? LockedStrategy else {
-            return await send(request, as: Kind(isSale: request.replacement.isReturn, locked: nil), grouping)
+            return await send(request, as: unlocked, grouping)
         }
-        let reply: Reply = await send(request, as: Kind(isSale: request.replacement.isReturn, locked: locked), grouping)
+        do throws(StoreError) {
+            if let shortages = try await shortages(of: request) {
+                return Reply(.success(.short(shortages)), attempts: 1)
+            }
+        } catch {
+            return Reply(answer: EditRequest.Answer(error))
+        }
+        let reply: Reply = await send(request, as: Kind(isSale: unlocked.isSale, locked: locked), grouping)
         caller.telemetry.fenced(
             staleFences: reply.answer.staleFences, fellBack: reply.answer.fellBack && reply.error == nil, by: strategy)
         guard let error = reply.error, error.detail == .exhausted else { return reply }
         // An earlier try or a copy of the call may have succeeded, and the store needs no lock to say so.
-        if await isKnown(request) {
-            return await sendAlone(request, as: Kind(isSale: request.replacement.isReturn, locked: nil))
-        }
+        if await isKnown(request) { return await sendAlone(request, as: unlocked) }
         if error.code == .busy { caller.telemetry.blocked(request.wantedBuckets, by: strategy, error.message) }
         return reply
     }
@@ -67,7 +75,8 @@ final class EditSender: Sendable {
             return await sendAlone(request, as: kind)
         }
         return await batching.commit.submit(
-            request, as: kind, grouping: grouping, mixesItems: kind.locked?.mixesItems ?? true)
+            request, as: kind, grouping: grouping, mixesItems: kind.locked?.mixesItems ?? true,
+            lines: request.writtenLines)
     }
 
     private func sendAlone(_ request: EditRequest, as kind: Kind) async -> Reply {
@@ -82,6 +91,22 @@ final class EditSender: Sendable {
             batch.stallTime = caller.configuration.stallTime
         }
         return Reply(answer: await kind.attempt(batch)[0])
+    }
+
+    /// Refuses units that are sold out with a shared read, so that their buyers do not queue for the lock.
+    private func shortages(of request: EditRequest) async throws(StoreError) -> [Shortage]? {
+        let change: Replacement = request.replacement
+        let claim = Claim(
+            id: .make(), holder: change.holder, cart: Cart(trusted: request.added), ttl: .zero, totalHold: .zero,
+            maximumLiveHolds: nil, request: nil)
+        guard case .short(let shortages)? = ClaimOutcome(final: try await soldOut.preview(claim).shortages) else {
+            return nil
+        }
+        // The read does not know the removed units, which count for a buyer's limit.
+        guard shortages.allSatisfy({ $0.restriction == nil || $0.restriction == .closed }) else { return nil }
+        // A copy of this edit, or another edit of the order, may have taken the units.
+        let old: Reservation? = try await caller.store.reservation(change.id, holder: change.holder)
+        return old?.state == (change.isReturn ? .confirmed : .held) ? shortages : nil
     }
 
     private func isKnown(_ request: EditRequest) async -> Bool {

@@ -47,6 +47,10 @@ struct EditWriter {
         let seats: [Bucket] = Cart(trusted: edit.lines).seats
         return try await service.resolver.run(operation, on: replacement.id, seats: seats, kept: edit.old.lines) {
             id, grouping in
+            // A concurrent extension could revive the hold, and the edit would then take its units without their lock.
+            if id == edit.old.id, edit.old.state == .expired {
+                return EditSender.Reply(.success(.conflict(edit.old)), attempts: 1)
+            }
             var request = EditRequest(replacement, isExchange: isExchange, added: edit.added, removed: edit.removed)
             request.replacement.id = id
             // A reservation that has ended can only give a repetition or a conflict, and neither locks a bucket.

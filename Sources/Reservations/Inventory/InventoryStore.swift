@@ -24,7 +24,7 @@ public protocol InventoryStore: ReservationStore {
     /// Closes or reopens an item.
     ///
     /// If this changes the item's state, the store writes a ledger entry of the kind `stock` with a delta of 0 for the
-    /// item's first bucket, and raises that bucket's version.
+    /// item's first bucket, and raises that bucket's version. A repeated call may raise the version again.
     ///
     /// Once a call that closes the item has returned, no write may take units of it, not even one that began earlier.
     ///

@@ -18,6 +18,8 @@ public protocol OrderStore: ReservationStore {
     /// Without a ``Replacement/successor``, the store creates no reservation. If there are no lines, it cancels or returns
     /// the old one. Otherwise the lines are unchanged, and it only checks the state and writes the keys.
     ///
+    /// A store may check ``Replacement/fencingToken``, and refuse a stale one with ``StoreError/staleFence(_:seen:)``.
+    ///
     /// - Parameter replacement: the reservation to replace, and the id and lines of the new one.
     /// - Returns: ``ResolutionOutcome/done(_:)`` with the order's latest reservation, or the reason why nothing was
     ///   changed. Shortages count only the units that are requested in addition to the old ones.

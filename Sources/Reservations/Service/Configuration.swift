@@ -71,6 +71,7 @@ extension ReservationService {
         /// - ``settlingPatience``
         /// - the store's ``ReservationStore/settlingTime``
         /// - for `reserve`, the time that its strategy may wait for a row, a lock or its turn in a queue
+        /// - for an edit or an exchange under `locked`, the time that it may wait for its lock
         ///
         /// The service does not know how long a strategy of your own may wait. Unless that strategy has a waiting line,
         /// a call that reserves with it has no limit by default.

@@ -81,7 +81,7 @@ public final class ReservationService: Service, Sendable {
         reserver = Reserver(caller: caller)
         bestSeats = BestSeatReserver(caller: caller, reserver: reserver)
         resolver = Resolver(caller: caller, alternatives: reserver.alternatives) { [reserver] in [reserver.turns] }
-        edits = EditSender(caller: caller) { [reserver, resolver] in
+        edits = EditSender(caller: caller, soldOut: reserver.soldOut) { [reserver, resolver] in
             [reserver.turns, resolver.turns]
         }
         names = NameValidator(store: store)

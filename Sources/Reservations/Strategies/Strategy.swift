@@ -114,6 +114,8 @@ public struct Strategy: Sendable {
     /// A cart may have as many buckets as `RedisLocks.Configuration.maximumNamesPerLock` allows (16 by default). A
     /// larger cart is refused with ``ReservationError/Code/invalidRequest(_:)``.
     ///
+    /// An edit or an exchange locks the buckets from which it takes further units, and has the same limit for those.
+    ///
     /// - Parameters:
     ///   - locks: The client that takes the locks on Redis.
     ///   - options: The lease's duration, the time to wait for the lock, and what to do if Redis is unreachable.

@@ -235,11 +235,12 @@ END
 $$;
 
 -- Runs as its own transaction, after `write_closed` has committed. Waits for the transactions that have a bucket of the
--- item locked, because they may have found it open. Any later one finds it closed.
-CREATE OR REPLACE FUNCTION await_item(p_item text, p_raises_version boolean) RETURNS void LANGUAGE plpgsql AS $$
+-- item locked, because they may have found it open. Any later one finds it closed. It raises the version each time,
+-- because an earlier call may have timed out before it could.
+CREATE OR REPLACE FUNCTION await_item(p_item text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
     PERFORM await_each_bucket(ARRAY(SELECT b.id FROM bucket b WHERE b.item = p_item));
-    UPDATE bucket SET version = version + 1 WHERE id = (SELECT first_bucket(p_item)) AND p_raises_version;
+    UPDATE bucket SET version = version + 1 WHERE id = (SELECT first_bucket(p_item));
 END
 $$;
 

@@ -80,7 +80,8 @@ struct ClosingTests {
     func timesOut() async throws {
         try await withStore({ $0.lockTimeout = .milliseconds(50) }) { store in
             let shop = try ShopChecker(Rig(PostgreSQLHarness(postgres: store)))
-            _ = try await shop.seats(2)
+            let first = Array(try await shop.seats(2).prefix(1))
+            let version = try await store.states(of: first)[0].version
             let inventory = shop.service.inventory
             let lock = "SELECT FROM bucket WHERE label = '10001' FOR UPDATE"
             try await Bystander(client: store.client).during([lock], commits: false) { () async throws in
@@ -90,6 +91,7 @@ struct ClosingTests {
                 }
             }
             try await inventory.close("hall", actor: "x")
+            #expect(try await store.states(of: first)[0].version > version)
             #expect(try await shop.service.ledger(ofItem: "hall", limit: 9).count { $0.actor == "x" } == 1)
         }
     }

@@ -24,7 +24,7 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (16, "75ecf08c6208491c6b8f47e8141a5d31"),
+                (SchemaSource.revision, digests.last) == (16, "7224fb41598f76cd17260f2d42352dc0"),
                 "Update the digest here. If a function has changed or is new, also raise the revision.")
         }
     }

@@ -165,6 +165,15 @@ struct BatchSchedulerTests {
         #expect((follower.wait == leader.wait) == (remaining > 0))
     }
 
+    @Test("The lines that an edit leaves alone count for the size of its batch")
+    func keptLines() throws {
+        var scheduler = Scheduler()
+        let lone = (0..<99).flatMap {
+            scheduler.add("", buckets: [$0], lines: 100, to: "", limits: BatchLimits(), at: start).start
+        }
+        #expect(scheduler.finish(try #require(lone.first), in: "", at: start).start.map(\.calls.count) == [20])
+    }
+
     @Test("The scheduler's queues are independent, and a queue ends with its last batch")
     func queues() throws {
         var scheduler = Scheduler()

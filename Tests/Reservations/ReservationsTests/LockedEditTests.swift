@@ -121,6 +121,31 @@ struct LockedEditTests {
         }
     }
 
+    @Test("An edit is told that an item is sold out without waiting for the lock", arguments: Call.allCases)
+    func soldOut(call: Call) async throws {
+        try await LockTestBed.with { bed in
+            let scene = try await Scene(bed, call)
+            try await scene.service.restock(Self.shirt.bucket, by: -9, actor: "stock")
+            bed.hold("rsv:shirt")
+            #expect(try await scene.edit(to: Self.shirt)?.name == "out-of-stock")
+        }
+    }
+
+    @Test("If another edit of the order has taken the last unit, the closure runs again, and finds it in the cart")
+    func otherTab() async throws {
+        try await LockTestBed.with { bed in
+            let scene = try await Scene(bed, .editCart)
+            let (all, orders, runs) = ([Line(Self.shirt.bucket, quantity: 9)], scene.service.orders, Tally())
+            let change = try await bed.advanceUntilDone {
+                try await orders.editCart(scene.id, for: "ann", key: "slow") { cart in
+                    if runs.add() == 1 { try await orders.editCart(scene.id, for: "ann", key: "quick") { $0 = all } }
+                    cart = all
+                }
+            }
+            #expect(change.order.lines == all && change.added.isEmpty)
+        }
+    }
+
     @Test("If Redis fails after the response to an edit was lost, the call still reports its success")
     func lostAnswer() async throws {
         try await LockTestBed.with { bed in

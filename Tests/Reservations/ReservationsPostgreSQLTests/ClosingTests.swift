@@ -78,7 +78,10 @@ struct ClosingTests {
 
     @Test("If a row stays locked, the outcome is unknown, the item is closed, and a repetition waits again")
     func timesOut() async throws {
-        try await withStore({ $0.lockTimeout = .milliseconds(50) }) { store in
+        let impatient = { (configuration: inout PostgreSQLReservationStore.Configuration) in
+            configuration.lockTimeout = .milliseconds(50)
+        }
+        try await withStore(impatient) { store in
             let shop = try ShopChecker(Rig(PostgreSQLHarness(postgres: store)))
             let first = Array(try await shop.seats(2).prefix(1))
             let version = try await store.states(of: first)[0].version

@@ -73,10 +73,11 @@ package struct InventoryRules {
         return true
     }
 
-    /// Whether an item of these lines is outside its window. That is the same for all buyers.
-    func isOutsideWindow(_ lines: [Line]) throws -> Bool {
-        try Set(lines.map { Bucket.counted($0.bucket.item) }).contains {
-            try !rows.restrictions(of: $0.item).window.contains(rows.now)
+    /// Whether an item of these lines is closed or outside its window. That is the same for all buyers.
+    func isOffSale(_ lines: [Line]) throws -> Bool {
+        try Set(lines.map { Bucket.counted($0.bucket.item) }).contains { bucket in
+            let terms: Restrictions = try rows.restrictions(of: bucket.item)
+            return terms.isClosed || !terms.window.contains(rows.now)
         }
     }
 

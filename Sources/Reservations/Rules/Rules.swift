@@ -80,7 +80,7 @@ package struct Rules {
             let lines = claim.cart.lines
             guard
                 try !admission.shortages(of: lines, holder: claim.holder).isEmpty
-                    || InventoryRules(rows).isOutsideWindow(lines),
+                    || InventoryRules(rows).isOffSale(lines),
                 case .short(let shortages) = try refusal(of: claim, &admission)
             else { return [] }
             return shortages

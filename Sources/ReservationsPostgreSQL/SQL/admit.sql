@@ -25,8 +25,8 @@ END
 $$;
 
 -- Returns the reason why a cart cannot be held now, or NULL if there is none. Writes nothing. The reasons are checked
--- in the order of the store's contract: the holder's limit, a stale fence, a changed version, shortages, and the window
--- of sale.
+-- in the order of the store's contract: the holder's limit, a stale fence, a changed version, shortages, and an item
+-- that is off sale.
 CREATE OR REPLACE FUNCTION claim_refusal(
     p_id uuid, p_holder text, p_kinds text[], p_items text[], p_labels text[], p_nights text[], p_quantities bigint[],
     p_limit bigint, p_token bigint, p_versions bigint[],
@@ -34,6 +34,7 @@ CREATE OR REPLACE FUNCTION claim_refusal(
 ) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
 DECLARE
     moment CONSTANT timestamptz := clock_timestamp();
+    off_sale text[];
 BEGIN
     IF p_limit IS NOT NULL THEN
         answer := cardinality(array_remove(live_holds(p_holder, moment), p_id));
@@ -63,8 +64,14 @@ BEGIN
         END IF;
     END IF;
     answer := shortages(p_holder, p_kinds, p_items, p_labels, p_nights, p_quantities, moment);
-    IF answer IS NULL AND any_outside_window(p_items, moment) THEN
-        answer := restriction(p_holder, (look_up_lines(p_kinds, p_items, p_labels, p_nights, p_quantities, NULL, NULL)).buckets, p_quantities, moment);
+    IF answer IS NULL THEN
+        off_sale := items_off_sale(p_items, moment);
+    END IF;
+    -- Only those lines count, because the answer may be given to other holders, too.
+    IF off_sale <> '{}' THEN
+        answer := restriction(
+            p_holder, (look_up_lines(p_kinds, p_items, p_labels, p_nights, p_quantities, NULL, NULL)).buckets,
+            ARRAY(SELECT CASE WHEN l.item = ANY (off_sale) THEN l.quantity END FROM unnest(p_items, p_quantities) AS l(item, quantity)), moment);
     END IF;
     IF answer IS NOT NULL THEN
         outcome := 'short';
@@ -83,7 +90,7 @@ BEGIN
     SELECT array_agg(b.id),
         array_agg(b.id IS NOT NULL AND b.capacity - b.held - b.sold >= p_quantities[n]
             AND (p_token IS NULL OR b.fence <= p_token) AND (p_versions IS NULL OR b.version IS NOT DISTINCT FROM p_versions[n])
-            AND (statement_timestamp() < i.opens_at OR statement_timestamp() >= i.closes_at) IS NOT TRUE),
+            AND (i.closed OR statement_timestamp() < i.opens_at OR statement_timestamp() >= i.closes_at) IS NOT TRUE),
         array_agg(CASE WHEN i.closed THEN 0 ELSE i.buyer_limit END)
     INTO buckets, is_possible, allowances
     FROM generate_subscripts(p_kinds, 1) n LEFT JOIN LATERAL (

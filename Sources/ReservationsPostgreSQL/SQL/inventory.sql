@@ -11,16 +11,8 @@ BEGIN
 END
 $$;
 
--- Whether any of these items is outside its window of sale.
-CREATE OR REPLACE FUNCTION any_outside_window(p_items text[], p_moment timestamptz) RETURNS boolean LANGUAGE plpgsql STABLE
-    SET plan_cache_mode = force_generic_plan AS $$
-BEGIN
-    RETURN EXISTS (SELECT FROM reservation_item i WHERE i.item = ANY (p_items) AND (p_moment < i.opens_at OR p_moment >= i.closes_at));
-END
-$$;
-
--- Those of these items that are closed or outside their window of sale. Call it after the statement that locks their
--- buckets: `await_item` relies on that.
+-- Those of these items that are closed or outside their window of sale. A writer must call it after the statement that
+-- locks their buckets: `await_item` relies on that.
 CREATE OR REPLACE FUNCTION items_off_sale(p_items text[], p_moment timestamptz) RETURNS text[] LANGUAGE plpgsql STABLE
     SET plan_cache_mode = force_generic_plan AS $$
 BEGIN

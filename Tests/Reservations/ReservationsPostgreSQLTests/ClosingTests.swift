@@ -76,6 +76,25 @@ struct ClosingTests {
         }
     }
 
+    @Test("A closed item is refused without a wait for its row")
+    func lockedRow() async throws {
+        try await withPatientShop { shop, _, bystander in
+            let shirt = Line(try await shop.stock("shirt", 9))
+            try await shop.service.inventory.close("shirt", actor: "support")
+            let buyer = try await bystander.during(["SELECT FROM bucket FOR UPDATE"], commits: false) {
+                () async throws in
+                let buyer = try await bystander.start(until: "transactionid") {
+                    try await refusalCode { try await shop.hold(shirt) }
+                }
+                let waiting =
+                    "SELECT FROM pg_stat_activity WHERE wait_event = 'transactionid' AND application_name = current_setting('application_name')"
+                #expect(try await bystander.client.query(waiting).affected == 0)
+                return buyer
+            }
+            #expect(try await buyer.value == .itemClosed("shirt"))
+        }
+    }
+
     @Test("If a row stays locked, the outcome is unknown, the item is closed, and a repetition waits again")
     func timesOut() async throws {
         let impatient = { (configuration: inout PostgreSQLReservationStore.Configuration) in

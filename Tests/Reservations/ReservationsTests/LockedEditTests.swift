@@ -131,6 +131,20 @@ struct LockedEditTests {
         }
     }
 
+    @Test("Neither an edit nor a hold needs Redis to be told that an item is closed")
+    func closed() async throws {
+        try await LockTestBed.with { bed in
+            let scene = try await Scene(bed, .editCart)
+            try await scene.service.inventory.close("shirt", actor: "stock")
+            bed.nodes[0].inject(.unreachable)
+            #expect(try await scene.edit(to: Self.shirt) == .itemClosed("shirt"))
+            let hold = try await bed.advanceUntilDone {
+                try await refusalCode { try await scene.service.reserve([Self.shirt], for: "bob") }
+            }
+            #expect(hold == .itemClosed("shirt"))
+        }
+    }
+
     @Test("If another edit of the order has taken the last unit, the closure runs again, and finds it in the cart")
     func otherTab() async throws {
         try await LockTestBed.with { bed in

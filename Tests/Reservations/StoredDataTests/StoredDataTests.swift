@@ -36,7 +36,8 @@ struct StoredDataTests {
     /// A migration keeps these functions for calls that are still running.
     private static let retiredFunctions = """
         hold, take, batch_states, batch_lines, batch_holders, turn_shortage, write_batch, batch_shortage, ledger_horizon,
-        supersede, read_orders, snapshot_json,
+        supersede, read_orders, snapshot_json, replace_reservation, exchange_reservation, request_turn, has_late_turn,
+        takes_turn_first, any_outside_window, forget_keys, take_units, insert_lines, write_off,
         settle(uuid[], bigint[], bigint[], text, text)
         """
 

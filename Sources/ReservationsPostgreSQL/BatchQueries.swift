@@ -166,7 +166,10 @@ final class BatchQueries: Sendable {
         let statement: Statement = Statement(sql, parameters, deferringColumns: deferringColumns)
         do throws(DatabaseError) {
             switch mode {
-            case nil: return try await client.query(sql, parameters, mayCommit: false, isUrgent: isUrgent)
+            case nil:
+                return try await retryingLostConnection { () async throws(DatabaseError) in
+                    try await client.query(sql, parameters, mayCommit: false, isUrgent: isUrgent)
+                }
             case .wait:
                 return try await RowWaiter(client: client).write(
                     statement, isUrgent: isUrgent, lockTimeout: lockTimeout)

@@ -303,11 +303,12 @@ public final class PostgreSQLReservationStore: ReservationStore, Service {
 
     // MARK: Running statements
 
+    /// - Parameter retries: whether to repeat `body` if it has lost its connection and changed nothing.
     func mappingErrors<Answer: Sendable>(
-        _ body: () async throws(DatabaseError) -> Answer
+        retries: Bool = true, _ body: () async throws(DatabaseError) -> Answer
     ) async throws(StoreError) -> Answer {
         do throws(DatabaseError) {
-            return try await body()
+            return try await retries ? retryingLostConnection(body) : body()
         } catch {
             throw StoreError(error)
         }

@@ -169,7 +169,7 @@ extension PostgreSQLReservationStore {
                 try await tables.requireVisibleRows()
                 return try await tables.sequenceProblem()
             }
-            results = try await mappingErrors { () async throws(DatabaseError) in
+            results = try await mappingErrors(retries: false) { () async throws(DatabaseError) in
                 try await client.run(statements, mayCommit: false, timeout: timeout + .seconds(1))
             }
         } catch {

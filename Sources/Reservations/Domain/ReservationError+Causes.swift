@@ -193,6 +193,15 @@ extension ReservationError {
         }
     }
 
+    static func keyOfCart(of order: Order) -> ReservationError {
+        var error = ReservationError(
+            .idempotencyKeyReused,
+            "This idempotency key has already edited the cart of order \(order.id), so the sale was left as it is.",
+            attempts: 1)
+        error.isAlreadyMade = true
+        return error
+    }
+
     /// - Parameters:
     ///   - shortages: at least one.
     ///   - alternatives: free seats, when seats are short.

@@ -308,6 +308,8 @@ public struct ReservationError: Error, Sendable {
     /// Whether the request stayed in its waiting line although this call ended, for example because another task waits
     /// for it.
     var keepsPlace = false
+    /// Whether the reused key has already made its change, so that the buyer must not ask for it again.
+    var isAlreadyMade: Bool = false
     /// What is behind a `misconfigured` error, if that is known.
     @_spi(ReservationService) public internal(set) var cause: FailureCause?
 

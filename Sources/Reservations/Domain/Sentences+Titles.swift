@@ -17,6 +17,7 @@ extension ReservationError {
             code.renaming { item in title(item) ?? item }, message, retryAfter: retryAfter, attempts: attempts)
         named.heldSuccessor = heldSuccessor
         named.keptUnits = keptUnits
+        named.isAlreadyMade = isAlreadyMade
         return named.sentence(in: language)
     }
 }

@@ -85,6 +85,8 @@ enum EnglishSentences {
                 + (current > 0 ? " Your reservations already include \(current), confirmed or not." : "")
         case .holderActive: "This buyer still has a hold or a waiting request, and cannot be erased until it ends."
         case .notFound: "There is no such reservation."
+        case .idempotencyKeyReused where error.isAlreadyMade:
+            "This change was already made before the payment. Please check your order."
         case .idempotencyKeyReused: "This request was already sent with different details. Please start again."
         case .idempotencyInProgress: "Your request is still being processed. Please check again\(after(error))."
         case .holdLimit(let limit, let current):
@@ -210,6 +212,7 @@ enum KoreanSentences {
             "'\(item)' 상품은 1인당 \(limit)개까지 예약할 수 있습니다." + (current > 0 ? " 확정 전인 예약을 포함해 이미 \(current)개가 있습니다." : "")
         case .holderActive: "진행 중인 예약이나 대기 요청이 끝난 뒤에 구매자 정보를 삭제할 수 있습니다."
         case .notFound: "해당 예약을 찾을 수 없습니다."
+        case .idempotencyKeyReused where error.isAlreadyMade: "이 변경은 결제 전에 이미 반영되었습니다. 주문 내역을 확인해 주세요."
         case .idempotencyKeyReused: "같은 요청 번호가 다른 내용으로 이미 사용되었습니다. 처음부터 다시 진행해 주세요."
         case .idempotencyInProgress: "요청을 처리하고 있습니다. \(after(error))다시 확인해 주세요."
         case .holdLimit(let limit, let current):

@@ -34,6 +34,9 @@ package struct EditKeys {
         return requests.map(\.name)
     }
 
+    /// The name under which an edit of the cart has stored the key.
+    var nameInCart: RequestName { cart(nil).name }
+
     /// The keys to write with an edit. Their order is fixed, so that two edits cannot deadlock.
     package func requests(for edit: Edit) -> [RequestKey] {
         let isExchange: Bool = !edit.added.isEmpty

@@ -44,15 +44,19 @@ struct OrderEditor: Sendable {
         try service.limits.check(holder: order.holder, key: key)
         let reader: OrderReader = try caller.requireOrderReader()
         let keys = EditKeys(key, in: scope, of: order)
-        return try await caller.withRetry { () async throws(StoreError) -> [StoredEdit]? in
-            let results: [RequestResult] = try await reader.results(of: keys.names)
-            guard !results.isEmpty else { return nil }
-            var predecessors: [Reservation] = []
-            for id in Set(results.compactMap(\.reservation.replaces)) {
-                if let found = try await caller.store.reservation(id, holder: nil) { predecessors.append(found) }
-            }
-            return keys.edits(of: results, predecessors: predecessors)
+        // A request that edits either the cart or the sale may be repeated after the payment.
+        let inCart: RequestName? = scope == .sale && order.state == .confirmed ? keys.nameInCart : nil
+        let found: [RequestResult] = try await caller.withRetry { () async throws(StoreError) in
+            try await reader.results(of: keys.names + [inCart].compactMap(\.self))
         }
+        guard !found.isEmpty else { return nil }
+        let results: [RequestResult] = found.filter { $0.request.name != inCart }
+        guard !results.isEmpty else { throw .keyOfCart(of: order) }
+        var predecessors: [Reservation?] = []
+        for id in Set(results.compactMap(\.reservation.replaces)) {
+            predecessors.append(try await caller.reservation(id, holder: nil))
+        }
+        return keys.edits(of: results, predecessors: predecessors.compactMap(\.self))
     }
 
     /// Returns the order after the edit, or `nil` if another request came first.

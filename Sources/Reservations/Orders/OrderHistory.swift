@@ -20,8 +20,6 @@ struct OrderHistory {
 
     private func read(_ id: ReservationID?) async throws(ReservationError) -> Reservation? {
         guard let id else { return nil }
-        return try await caller.withRetry { () async throws(StoreError) in
-            try await caller.store.reservation(id, holder: holder)
-        }
+        return try await caller.reservation(id, holder: holder)
     }
 }

@@ -106,7 +106,8 @@ public struct Orders: Sendable {
     /// - Returns: the order, and the units that this edit has removed and added.
     /// - Throws: the same errors as ``editCart(_:for:key:isolation:_:)``, with these differences:
     ///   - ``ReservationError/Code/notConfirmed`` if the order is only held.
-    ///   - ``ReservationError/Code/idempotencyKeyReused`` if `giveBack` and `exchange` have both used the key.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key has edited the order's cart, or if `giveBack` and
+    ///     `exchange` have both used it.
     @discardableResult
     public func editSale(
         _ id: ReservationID, for holder: String, key: String, restocking: Bool = true,

@@ -37,10 +37,7 @@ final class Resolver: Sendable {
 
     /// The reservation, or the one that a late confirmation made in its place. Anybody's when `holder` is `nil`.
     func find(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation? {
-        let found = try await caller.withRetry { () async throws(StoreError) in
-            try await caller.store.reservation(id, holder: holder)
-        }
-        guard let found else { return nil }
+        guard let found = try await caller.reservation(id, holder: holder) else { return nil }
         return try await caller.successor(of: found) ?? found
     }
 

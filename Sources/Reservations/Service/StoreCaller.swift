@@ -126,12 +126,15 @@ final class StoreCaller: Sendable {
             "This call needs a store that conforms to `\(type)`. If you wrap the store, the wrapper must conform too.")
     }
 
+    /// Reads one reservation. Anybody's when `holder` is `nil`.
+    func reservation(_ id: ReservationID, holder: String?) async throws(ReservationError) -> Reservation? {
+        try await withRetry { () async throws(StoreError) in try await store.reservation(id, holder: holder) }
+    }
+
     /// The reservation that a late confirmation made in place of an expired hold; `nil` if there is none.
     func successor(of hold: Reservation) async throws(ReservationError) -> Reservation? {
         guard hold.state == .expired else { return nil }
-        return try await withRetry { () async throws(StoreError) in
-            try await store.reservation(hold.id.replacement, holder: hold.holder)
-        }
+        return try await reservation(hold.id.replacement, holder: hold.holder)
     }
 
     /// Reads the order of any of its ids. Anybody's when `holder` is `nil`.

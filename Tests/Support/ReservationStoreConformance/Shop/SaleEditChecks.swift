@@ -12,7 +12,30 @@ enum SaleEditChecks {
         shopCheck(
             "An edit that another has followed before its response is reported without a further read", overtaken),
         shopCheck("A refused edit of a sale changes neither the order nor the capacity", refusals),
+        shopCheck("A key that has edited the cart cannot edit the sale", keyOfCart),
     ]
+
+    private static func keyOfCart(_ shop: ShopChecker) async throws {
+        let a = try await shop.stock("a", 9)
+        let hold = try await shop.hold(Line(a))
+        try await shop.editCart(hold, key: "cap") { $0[a] += 1 }
+        try await shop.editCart(hold, key: "no effect") { _ in }
+        try await refused(.notConfirmed) { try await shop.editSale(hold, key: "cap", unexpected) }
+        try await shop.confirm(shop.order(hold).current)
+        let staff = shop.service.acting(as: "eve", reason: "by phone")
+        try await refused(.idempotencyKeyReused) { try await staff.editSale(hold.id, key: "no effect", unexpected) }
+        do {
+            try await shop.editSale(hold, key: "cap", unexpected)
+            throw ContractViolation("The key has edited the sale.")
+        } catch let error as ReservationError {
+            let sentences = [error.sentence(in: .english), error.sentence(in: .english) { _ in nil }]
+            try check(sentences.allSatisfy { $0.contains("already made") && !$0.contains("again") }, "\(sentences)")
+        }
+        try expect(try await shop.editCart(hold, key: "cap", unexpected), added: [Line(a)])
+        try await shop.rig.expect(a, held: 0, sold: 2)
+        // Each order has its own keys.
+        try await shop.editSale(shop.buy(Line(a)), key: "cap") { $0 = [] }
+    }
 
     private static func repeated(_ shop: ShopChecker) async throws {
         for day in 1...5 { try await shop.rig.stock(.night("room", "2099-03-0\(day)"), 1) }

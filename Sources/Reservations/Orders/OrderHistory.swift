@@ -8,14 +8,9 @@ struct OrderHistory {
         guard let given = try await read(id) else { throw .notFound(attempts: 1) }
         var history: [Reservation] = [given]
         while let earlier = try await read(history.last?.link.previous) { history.append(earlier) }
-        return try await history.reversed() + following(given)
-    }
-
-    /// Returns the later reservations of its order, oldest first.
-    func following(_ reservation: Reservation) async throws(ReservationError) -> [Reservation] {
-        var later: [Reservation] = []
-        while let next = try await read((later.last ?? reservation).link.next) { later.append(next) }
-        return later
+        history.reverse()
+        while let later = try await read(history.last?.link.next) { history.append(later) }
+        return history
     }
 
     private func read(_ id: ReservationID?) async throws(ReservationError) -> Reservation? {

@@ -35,12 +35,19 @@ struct PaymentJudge {
         var last: ReservationID = id
         while true {
             switch try await refuse(last, mayBeHeld: last != id) {
-            case .replaced(let next): last = next
+            case .replaced(let next): last = try await lastHold(from: next)
             case .verdict(let verdict):
                 caller.telemetry.refused("confirm", refusal, since: start)
                 return verdict
             }
         }
+    }
+
+    /// Skips the holds that have been replaced, if the store can read orders.
+    private func lastHold(from hold: ReservationID) async throws(ReservationError) -> ReservationID {
+        guard caller.store is any OrderStore else { return hold }
+        let order: Order = try await caller.order(of: hold, holder: holder)
+        return (order.purchase ?? order.current).id
     }
 
     /// Decides by an order's last hold. Returns `nil` if that has been replaced since it was read.
@@ -105,7 +112,7 @@ struct PaymentJudge {
             return .verdict(.refused(isChanged ? .changed : .cancelled))
         case .confirmed, .returned:
             if found.reference?.hasSameBytes(as: reference) == true { return .verdict(try await bought(found)) }
-            return .verdict(.alreadySold(try await resolver.latest(after: found)))
+            return .verdict(.alreadySold(try await caller.latest(after: found)))
         case .held where mayBeHeld: throw stillHeld(found)
         case .held, .expired:
             throw ReservationError(
@@ -129,7 +136,7 @@ struct PaymentJudge {
     }
 
     private func bought(_ sale: Reservation) async throws(ReservationError) -> PaymentVerdict {
-        let current: Reservation = try await resolver.latest(after: sale)
+        let current: Reservation = try await caller.latest(after: sale)
         return current.state == .confirmed ? .sold(current) : .returned
     }
 }

@@ -400,8 +400,8 @@ public final class ReservationService: Service, Sendable {
     /// - Throws: the same errors as ``status(_:for:)``.
     public func currentSale(of id: ReservationID, for holder: String) async throws(ReservationError) -> Reservation? {
         try limits.check(holder: holder, key: nil)
-        return try await caller.withDeadline("status") { [resolver] () async throws(ReservationError) in
-            let latest: Reservation = try await resolver.latest(after: resolver.existing(id, holder: holder))
+        return try await caller.withDeadline("status") { [caller, resolver] () async throws(ReservationError) in
+            let latest: Reservation = try await caller.latest(after: resolver.existing(id, holder: holder))
             return latest.state == .confirmed ? latest : nil
         }
     }

@@ -46,13 +46,6 @@ final class Resolver: Sendable {
         return found
     }
 
-    /// Follows changes, exchanges and partial returns to the order's last reservation.
-    func latest(after reservation: Reservation) async throws(ReservationError) -> Reservation {
-        var latest: Reservation = reservation
-        while let next = latest.replacedBy { latest = try await existing(next, holder: nil) }
-        return latest
-    }
-
     /// With `countsSeats`, taken seats are reported as `outOfStock`, which says whether and when they may come free.
     ///
     /// - Parameter known: the reservation, if the caller has just read it.

@@ -145,12 +145,29 @@ final class StoreCaller: Sendable {
         return found
     }
 
-    /// Throws unless the order of a repeated request's reservation is in one of these states.
+    /// Returns the last reservation of this one's order. It reads nothing if this one cannot have a successor.
+    func last(after reservation: Reservation) async throws(StoreError) -> Reservation {
+        var last: Reservation = reservation
+        while let next = last.link.next {
+            if let orderReader { return try await orderReader.order(of: last.id)?.current ?? last }
+            guard let found = try await store.reservation(next, holder: nil) else { break }
+            last = found
+        }
+        return last
+    }
+
+    /// Like ``last(after:)``, with retries.
+    func latest(after reservation: Reservation) async throws(ReservationError) -> Reservation {
+        try await withRetry { () async throws(StoreError) in try await last(after: reservation) }
+    }
+
+    /// Returns the last reservation of a repeated request's order, and throws unless it is in one of these states.
+    @discardableResult
     func requireOrder(
         of repeated: Reservation, in states: [Reservation.State] = [.held, .confirmed]
-    ) async throws(ReservationError) {
-        let last: Reservation =
-            try await OrderHistory(caller: self, holder: repeated.holder).following(repeated).last ?? repeated
+    ) async throws(ReservationError) -> Reservation {
+        let last: Reservation = try await latest(after: repeated)
         guard states.contains(last.state) else { throw .ended(repeated, as: last) }
+        return last
     }
 }

@@ -14,8 +14,8 @@ struct OrderQueries {
     func orders(of ids: [ReservationID]) async throws(StoreError) -> [ReservationID: Order] {
         let rows: Rows = try await store.read(
             """
-            SELECT o.order_id, o.asked, o.placed_at, o.paid_at, p.id = o.current_id, \(ReservationRows.columns)
-            FROM trace_orders($1) WITH ORDINALITY o, LATERAL (VALUES (nullif(o.purchase_id, o.current_id)), (o.current_id)) p(id),
+            SELECT o.order_id, o.asked, o.placed_at, o.paid_at, p.id = o.current_id, o.predecessors, \(ReservationRows.columns)
+            FROM find_orders($1) WITH ORDINALITY o, LATERAL (VALUES (nullif(o.purchase_id, o.current_id)), (o.current_id)) p(id),
                 \(ReservationRows.lookUp("p.id")) ORDER BY o.ordinality
             """, [Statement.array(ids.map(\.description))])
         let entries: [ReservationRows.Entry] = try ReservationRows.entries(in: rows)
@@ -26,9 +26,10 @@ struct OrderQueries {
         for (row, current) in entries where row[4] == "t" {
             guard let id = row[0].flatMap(ReservationID.init) else { throw .unexpectedResult }
             let isSale: Bool = current.state == .confirmed || current.state == .returned
-            let order = try Order(
+            var order = try Order(
                 id: id, placedAt: Answers.date(row[2]), paidAt: row[3].map(Answers.date), current: current,
                 purchase: earlierPurchases[row[0]] ?? (isSale ? current : nil))
+            order.predecessors = Int(try Answers.number(row[5]))
             for asked in (row[1] ?? "").utf8.split(separator: UInt8(ascii: " ")) {
                 if let asked = ReservationID(String(Substring(asked))) { orders[asked] = order }
             }

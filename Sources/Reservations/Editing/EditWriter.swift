@@ -1,5 +1,8 @@
 /// Checks the lines of an edit, and sends it to the store. Its callers set the deadline.
 struct EditWriter {
+    /// Each read of an order passes all its reservations, and anybody can edit a cart.
+    private static let maximumCartEdits: Int = 1_000
+
     let service: ReservationService
     let operation: Resolver.Operation
     let actor: String
@@ -11,8 +14,20 @@ struct EditWriter {
         try service.limits.build { (limits) throws(ReservationError) in try Cart(merging: lines, limits: limits) }
     }
 
+    /// Returns the error for a new request that the service's own rules forbid.
+    func refusal(of edit: Edit, in order: Order) -> ReservationError? {
+        let replacesHold: Bool = edit.old.state == .held && edit.hasEffect && !edit.endsOrder
+        if replacesHold, order.predecessors >= Self.maximumCartEdits {
+            return .invalid(
+                "/lines",
+                "A cart can be changed at most 1,000 times. Pay for it as it is, or empty it and begin a new one.",
+                korean: "장바구니는 1,000번까지 변경할 수 있습니다. 이대로 결제하시거나 장바구니를 비우고 새로 담아 주세요.")
+        }
+        return refusalOfNewUnits(in: edit)
+    }
+
     /// Refuses further units as a new cart would be refused, and those of an item whose waiting line the call would bypass.
-    func refusalOfNewUnits(in edit: Edit) -> ReservationError? {
+    private func refusalOfNewUnits(in edit: Edit) -> ReservationError? {
         for line in edit.added where caller.configuration.strategy(for: Cart(trusted: [line])).line != nil {
             return .hasLine(line.bucket.item)
         }

@@ -61,7 +61,7 @@ struct OrderEditor: Sendable {
 
     /// Returns the order after the edit, or `nil` if another request came first.
     func write(_ edit: Edit, to order: Order) async throws(ReservationError) -> Order? {
-        if let refusal = writer.refusalOfNewUnits(in: edit) { throw refusal }
+        if let refusal = writer.refusal(of: edit, in: order) { throw refusal }
         let replacement: Replacement = writer.replacement(
             for: edit, requests: EditKeys(key, in: scope, of: order).requests(for: edit),
             writeOffActor: restocks ? nil : agent.writeOffActor(of: order))

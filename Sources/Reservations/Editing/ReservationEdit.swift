@@ -12,12 +12,15 @@ struct ReservationEdit: Sendable {
         let (cart, refusal) = try writer.cart(of: lines)
         return try await caller.withDeadline("change", wait: writer.lockWait(for: cart.lines)) {
             () async throws(ReservationError) in
+            let order: Order = try await caller.order(of: id, holder: agent.holder)
+            let old: Reservation =
+                order.current.id == id ? order.current : try await service.resolver.existing(id, holder: agent.holder)
             // A reservation's lines never change, so this check is still valid in the later transaction.
-            let edit = Edit(try await service.resolver.existing(id, holder: agent.holder), to: cart.lines)
+            let edit = Edit(old, to: cart.lines)
             // A new id would make a payment that is on its way miss the hold.
             if edit.old.state == .held, !edit.hasEffect { return edit.old }
             let request = RequestKey("change", of: edit.old.id, cart.lines, holder: edit.old.holder, key: key)
-            if let refusal = refusal ?? writer.refusalOfNewUnits(in: edit), try await !caller.isKnown(request) {
+            if let refusal = refusal ?? writer.refusal(of: edit, in: order), try await !caller.isKnown(request) {
                 throw refusal
             }
             return try await writer.send(writer.replacement(for: edit, requests: [request]), for: edit)

@@ -30,6 +30,14 @@ public struct Order: Sendable, Hashable, Codable, Identifiable {
     public let current: Reservation
     /// The reservation that was paid for, before any returns and exchanges, or `nil` if the order was never sold.
     public let purchase: Reservation?
+    /// How many reservations preceded ``current`` when the store read the order, or 0 if the store does not count them.
+    ///
+    /// It serves only the limit on a cart's edits, so it is neither encoded nor compared.
+    package var predecessors: Int = 0
+
+    private enum CodingKeys: String, CodingKey {
+        case id, holder, state, lines, placedAt, paidAt, current, purchase
+    }
 
     /// Creates an order, in a store of your own or in a test.
     public init(id: ReservationID, placedAt: Date, paidAt: Date?, current: Reservation, purchase: Reservation?) {
@@ -41,6 +49,18 @@ public struct Order: Sendable, Hashable, Codable, Identifiable {
         self.paidAt = paidAt
         self.current = current
         self.purchase = purchase
+    }
+
+    /// Returns whether both values show the same order in the same state.
+    public static func == (left: Order, right: Order) -> Bool {
+        left.id == right.id && left.placedAt == right.placedAt && left.paidAt == right.paidAt
+            && left.current == right.current && left.purchase == right.purchase
+    }
+
+    /// Hashes the order's id and its current reservation.
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(id)
+        hasher.combine(current)
     }
 
     /// Returns the order after a write that has ended or replaced its current reservation.

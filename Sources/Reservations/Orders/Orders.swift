@@ -53,7 +53,8 @@ public struct Orders: Sendable {
     /// Edits the cart of an order that is held, in one transaction.
     ///
     /// Only the additional units have to be free and on sale. If the edit is refused, the buyer keeps the old cart. The
-    /// hold's expiry stays the same, and emptying the cart cancels the hold.
+    /// hold's expiry stays the same, and emptying the cart cancels the hold. After 1,000 edits, a cart can only be paid or
+    /// emptied.
     ///
     /// If you repeat the call with the same key, it reports the first call's change without running the closure. But if the
     /// order has since expired, or was cancelled or returned by another request, it throws that state's error.

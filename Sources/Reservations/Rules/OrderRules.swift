@@ -45,8 +45,10 @@ package struct OrderRules {
         let current: Reservation = try rows.existing(chain[chain.count - 1].id).seen(at: rows.now)
         func read(_ id: ReservationID) throws -> Reservation { id == current.id ? current : try rows.existing(id) }
         let purchase: ReservationID? = chain.first(where: \.isSale)?.id
-        return try Order(
+        var order = try Order(
             id: chain[0].id, placedAt: read(chain[0].id).createdAt, paidAt: purchase.flatMap(rows.confirmationTime),
             current: current, purchase: purchase.map(read))
+        order.predecessors = chain.count - 1
+        return order
     }
 }

@@ -29,7 +29,7 @@ package enum SchemaSource {
     /// Raise the revision with every new step and every change to a function's code. Released versions keep calling
     /// the functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
     /// because a call that is running during the migration may still need it.
-    package static let revision = 16
+    package static let revision = 17
 
     /// Each version's first revision, which tells the version of a schema without rows. Add one with each step.
     static let firstRevisions: KeyValuePairs<Int, Int> = [7: 3, 8: 6, 9: 9, 10: 12, 11: 13]

@@ -4,8 +4,8 @@
 -- Returns a row for each order that has one of these ids, with the ids that it has in `asked`. It walks each chain only
 -- once, unlike the view `reservation_order`, because a page of the feed may name the same long chain many times.
 -- `ReservationLink` explains the lookups of `late_id`.
-CREATE OR REPLACE FUNCTION trace_orders(p_ids uuid[])
-    RETURNS TABLE (asked text, order_id uuid, placed_at bigint, paid_at bigint, current_id uuid, purchase_id uuid)
+CREATE OR REPLACE FUNCTION find_orders(p_ids uuid[])
+    RETURNS TABLE (asked text, order_id uuid, placed_at bigint, paid_at bigint, current_id uuid, purchase_id uuid, predecessors int)
     LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
     RETURN QUERY
@@ -22,14 +22,22 @@ BEGIN
             coalesce(r.replaced_by, CASE r.state WHEN 'expired' THEN late_id(r.id) END)
         FROM chain c, LATERAL (SELECT * FROM reservation x WHERE x.id = c.next OFFSET 0) r
     ), ends AS (
-        SELECT c.first, string_agg(c.id::text, ' ') FILTER (WHERE c.id IN (SELECT unnest(p_ids))) AS ids,
+        SELECT c.first, max(c.place) - 1 AS earlier, string_agg(c.id::text, ' ') FILTER (WHERE c.id IN (SELECT unnest(p_ids))) AS ids,
             (array_agg(c.id ORDER BY c.place DESC))[1] AS last, (array_agg(c.id ORDER BY c.place) FILTER (WHERE c.is_sale))[1] AS purchase
         FROM chain c GROUP BY c.first
     )
     SELECT n.ids, n.first, (SELECT micros(r.created_at) FROM reservation r WHERE r.id = n.first),
-        (SELECT micros(min(l.at)) FROM ledger l WHERE l.reservation_id = n.purchase AND l.kind = 'confirm'), n.last, n.purchase
+        (SELECT micros(min(l.at)) FROM ledger l WHERE l.reservation_id = n.purchase AND l.kind = 'confirm'), n.last, n.purchase,
+        n.earlier
     FROM ends n;
 END
+$$;
+
+-- Processes of 2.0.0 call this.
+CREATE OR REPLACE FUNCTION trace_orders(p_ids uuid[])
+    RETURNS TABLE (asked text, order_id uuid, placed_at bigint, paid_at bigint, current_id uuid, purchase_id uuid)
+    LANGUAGE sql STABLE AS $$
+    SELECT o.asked, o.order_id, o.placed_at, o.paid_at, o.current_id, o.purchase_id FROM find_orders(p_ids) o
 $$;
 
 -- See `OrderStore.results`.

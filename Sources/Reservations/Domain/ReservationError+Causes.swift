@@ -242,8 +242,8 @@ extension ReservationError {
         if let next = reservation.replacedBy, reservation.state != .expired {
             return ReservationError(
                 .alreadyChanged(to: next),
-                "Reservation \(reservation.id) was replaced by reservation \(next). Use that id. "
-                    + "Its lines may differ, so first check that your payment or change still fits them.",
+                "Reservation \(reservation.id) was replaced by reservation \(next), whose lines may differ. "
+                    + "To act on the whole order as it is now, call \(orderCall(for: operation)).",
                 attempts: attempts)
         }
         let time = reservation.resolvedAt ?? reservation.expiresAt
@@ -258,6 +258,17 @@ extension ReservationError {
         return ReservationError(
             code, "Reservation \(reservation.id) \(message), so the operation \"\(operation)\" is not possible.",
             attempts: attempts)
+    }
+
+    private static func orderCall(for operation: String) -> String {
+        switch Resolver.Operation(rawValue: operation) {
+        case .confirm: "`applyPayment` with a closure"
+        case .cancel: "`orders.cancel`, or `cancelOrder` as staff"
+        case .extend: "`extend`"
+        case .change, .editCart: "`orders.editCart`"
+        case .return, .partialReturn, .exchange, .editSale: "`orders.editSale`"
+        case nil: "`orders.get`"
+        }
     }
 
     /// Refuses a repeated request that promises a hold, because `last`, the end of its order, is not one.

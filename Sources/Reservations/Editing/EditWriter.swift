@@ -60,7 +60,7 @@ struct EditWriter {
         let isExchange: Bool = replacement.isReturn && !edit.added.isEmpty
         let isLive: Bool = edit.old.state == (replacement.isReturn ? .confirmed : .held)
         let seats: [Bucket] = Cart(trusted: edit.lines).seats
-        return try await service.resolver.run(operation, on: replacement.id, seats: seats, kept: edit.old.lines) {
+        return try await service.resolver.edit(operation, on: replacement.id, seats: seats, kept: edit.old.lines) {
             id, grouping in
             // A concurrent extension could revive the hold, and the edit would then take its units without their lock.
             if id == edit.old.id, edit.old.state == .expired {

@@ -29,6 +29,23 @@ public struct OperatorActions: Sendable {
         try await ClosureEdit(cartOf: id, by: agent(), key: key, in: service).run(edit)
     }
 
+    /// Extends any holder's order. See ``ReservationService/extend(_:for:ttl:key:)``, whose idempotency keys it shares.
+    ///
+    /// An extension changes no stock, so the ledger does not record it.
+    @discardableResult
+    public func extend(
+        _ id: ReservationID, ttl: Duration? = nil, key: String? = nil
+    ) async throws(ReservationError) -> Reservation {
+        let holder: String = try await service.status(id, holder: agent().holder).holder
+        return try await service.extend(id, for: holder, ttl: ttl, key: key)
+    }
+
+    /// Cancels any holder's order, whatever its cart has now. See ``Orders/cancel(_:for:)``.
+    @discardableResult
+    public func cancelOrder(_ id: ReservationID) async throws(ReservationError) -> Order {
+        try await service.orders.cancel(id, by: agent())
+    }
+
     /// Returns or exchanges units of any holder's order. See ``Orders/editSale(_:for:key:restocking:isolation:_:)``, whose
     /// idempotency keys it shares.
     @discardableResult
@@ -65,7 +82,7 @@ public struct OperatorActions: Sendable {
         return try await service.resolve(.confirm, id, by: agent(), key: reference)
     }
 
-    /// Cancels any holder's hold and frees its units.
+    /// Cancels any holder's hold and frees its units, unless an edit has replaced it.
     ///
     /// The call is idempotent: it also succeeds if the hold was cancelled before.
     ///

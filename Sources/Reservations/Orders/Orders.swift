@@ -1,4 +1,4 @@
-/// The calls that read, edit and list orders.
+/// The calls that read, edit, cancel and list orders.
 ///
 /// ```swift
 /// let change = try await service.orders.editCart(hold.id, for: "buyer-7", key: "click-2") { cart in
@@ -9,8 +9,8 @@
 ///
 /// Get this value from ``ReservationService/orders``. The store must conform to ``OrderStore``.
 ///
-/// An ``Order`` keeps the id of its first hold, and the calls for orders take any id that it has had. The other calls act on
-/// one ``Reservation``.
+/// An ``Order`` keeps the id of its first hold, and the calls for orders take any id that it has had. So does
+/// ``ReservationService/extend(_:for:ttl:key:)``. The other calls act on one ``Reservation``.
 public struct Orders: Sendable {
     let service: ReservationService
 
@@ -87,6 +87,37 @@ public struct Orders: Sendable {
     ) async throws -> OrderChange {
         try limits.check(holder: holder, key: key)
         return try await ClosureEdit(cartOf: id, by: .buyer(holder), key: key, in: service).run(edit)
+    }
+
+    /// Cancels an order that is held, and frees its units.
+    ///
+    /// The call acts on the order's present hold, even if the buyer edits the cart meanwhile. It is idempotent: it also
+    /// succeeds if the order was cancelled before.
+    ///
+    /// - Parameters:
+    ///   - id: any id that the order has had.
+    ///   - holder: the buyer who owns the order.
+    /// - Returns: the cancelled order.
+    /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
+    ///   - ``ReservationError/Code/holdExpired(at:)`` if the order has expired.
+    ///   - ``ReservationError/Code/alreadyConfirmed(at:)`` or ``ReservationError/Code/alreadyReturned(at:)`` if the order
+    ///     has been paid for.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no order with this id.
+    ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder is invalid.
+    @discardableResult
+    public func cancel(_ id: ReservationID, for holder: String) async throws(ReservationError) -> Order {
+        try limits.check(holder: holder, key: nil)
+        return try await cancel(id, by: .buyer(holder))
+    }
+
+    func cancel(_ id: ReservationID, by agent: Agent) async throws(ReservationError) -> Order {
+        try await caller.withDeadline("cancel") { () async throws(ReservationError) in
+            let order: Order = try await caller.order(of: id, holder: agent.holder)
+            let cancelled: Reservation = try await service.resolver.resolve(
+                .cancel, order.current.id, holder: order.holder, key: nil, actor: agent.actor, known: order.current,
+                followsOrder: true)
+            return order.continued(by: cancelled)
+        }
     }
 
     /// Returns or exchanges units of an order that is sold, in one transaction.

@@ -136,7 +136,7 @@ public final class ReservationService: Service, Sendable {
     /// For tests: how many callers wait for a batch that has not begun.
     package var waitingWriters: Int { reserver.waitingCount + resolver.waitingCount + edits.waitingCount }
 
-    /// The calls that read, edit and list orders.
+    /// The calls that read, edit, cancel and list orders.
     public var orders: Orders { Orders(service: self) }
     /// The calls that set stock in bulk, and manage the terms and seat layouts of items.
     public var inventory: Inventory { Inventory(service: self) }
@@ -406,10 +406,12 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Cancels a hold and frees its units.
+    /// Cancels one hold and frees its units, unless an edit has replaced it.
     ///
-    /// The call is idempotent, with or without a key: if the hold is already cancelled, it returns the hold again. To
-    /// undo a sale, use ``giveBack(_:for:key:)``.
+    /// To cancel an order whatever its cart has now, use ``Orders/cancel(_:for:)``. To undo a sale, use
+    /// ``giveBack(_:for:key:)``.
+    ///
+    /// The call is idempotent, with or without a key: if the hold is already cancelled, it returns the hold again.
     ///
     /// - Parameters:
     ///   - id: the id of the hold.
@@ -472,43 +474,46 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    /// Extends a hold, so that it expires `ttl` from now.
+    /// Extends an order's hold, so that it expires `ttl` from now.
     ///
-    /// The call never shortens a hold, and never extends it beyond its ``Reservation/hardDeadline``. If you repeat the
-    /// call with the same key, it does not extend the hold again, and it throws if the order is no longer held. Without a
-    /// key, every call counts `ttl` from the current time.
+    /// The call acts on the order's present hold, even if the buyer edits the cart meanwhile. It never shortens a hold, and
+    /// never extends it beyond its ``Reservation/hardDeadline``. If you repeat the call with the same id and key, it does not
+    /// extend the hold again, and it throws if the order is no longer held. Without a key, every call counts `ttl` from the
+    /// current time.
     ///
     /// - Parameters:
-    ///   - id: the id of the hold.
-    ///   - holder: the buyer who owns the hold.
+    ///   - id: any id that the order has had.
+    ///   - holder: the buyer who owns the order.
     ///   - ttl: how long the hold lasts from now, from ``ReservationLimits/minimumHold`` to
     ///     ``ReservationLimits/maximumHold``. If it is `nil`, ``Configuration/hold`` applies.
     ///   - key: an optional idempotency key.
-    /// - Returns: the reservation in its current state, with its new ``Reservation/expiresAt``.
+    /// - Returns: the order's present hold, with its new ``Reservation/expiresAt``.
     /// - Throws: one of the common errors that ``ReservationService`` lists, or one of these:
     ///   - ``ReservationError/Code/extensionLimit(hardDeadline:)`` if the hold already lasts until its hard deadline.
     ///   - ``ReservationError/Code/holdExpired(at:)``, ``ReservationError/Code/alreadyConfirmed(at:)``,
-    ///     ``ReservationError/Code/alreadyCancelled(at:)``, ``ReservationError/Code/alreadyReturned(at:)`` or
-    ///     ``ReservationError/Code/alreadyChanged(to:)`` if the reservation is not held any more.
-    ///   - ``ReservationError/Code/notFound`` if the holder has no reservation with this id.
-    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used to extend this hold by a different `ttl`.
+    ///     ``ReservationError/Code/alreadyCancelled(at:)`` or ``ReservationError/Code/alreadyReturned(at:)`` if the order
+    ///     is not held any more.
+    ///   - ``ReservationError/Code/notFound`` if the holder has no order with this id.
+    ///   - ``ReservationError/Code/idempotencyKeyReused`` if the key was used with this id and a different `ttl`.
     ///   - ``ReservationError/Code/idempotencyInProgress`` if another call with this key is still running.
     ///   - ``ReservationError/Code/invalidRequest(_:)`` if the holder or the key is invalid, or `ttl` is out of range.
+    @discardableResult
     public func extend(
         _ id: ReservationID, for holder: String, ttl: Duration? = nil, key: String? = nil
     ) async throws(ReservationError) -> Reservation {
-        try await extend(id, for: holder, ttl: ttl, key: key, atMost: nil, refusal: nil)
+        try await extend(id, for: holder, ttl: ttl, key: key, followsOrder: true)
     }
 
     /// Extends a hold under the example service's stricter limits. They do not affect the repetition of a request.
     ///
     /// - Parameters:
+    ///   - followsOrder: if `false`, the call refuses a reservation that has been replaced.
     ///   - longest: shortens `ttl`.
     ///   - ownRefusal: the error for a request that is new.
     @_spi(ReservationService)
     public func extend(
-        _ id: ReservationID, for holder: String, ttl: Duration?, key: String?, atMost longest: Duration?,
-        refusal ownRefusal: ReservationError?
+        _ id: ReservationID, for holder: String, ttl: Duration?, key: String?, followsOrder: Bool,
+        atMost longest: Duration? = nil, refusal ownRefusal: ReservationError? = nil
     ) async throws(ReservationError) -> Reservation {
         let (change, flaw) = try limits.build { (limits) throws(ReservationError) in
             try requests.holdExtension(of: id, holder: holder, ttl: ttl, key: key, limits: limits)
@@ -518,12 +523,8 @@ public final class ReservationService: Service, Sendable {
         if let refusal, key == nil { throw refusal }
         return try await caller.withDeadline("extend") { () async throws(ReservationError) in
             if let refusal, let request = change.request, try await !self.caller.isKnown(request) { throw refusal }
-            return try await self.resolver.run(.extend, on: id, hasKey: key != nil) { id, _ in
-                await Result { () async throws(StoreError) in
-                    try await self.store.extend(
-                        HoldExtension(id: id, holder: holder, ttl: length, request: change.request))
-                }
-            }
+            return try await self.resolver.extend(
+                HoldExtension(id: id, holder: holder, ttl: length, request: change.request), followsOrder: followsOrder)
         }
     }
 

@@ -113,7 +113,10 @@ final class Reserver: Sendable {
             caller.telemetry.reserved(reservation, by: strategy, attempts: attempts, since: start)
         } else {
             // The same id shows that this very call has made the reservation, in an attempt whose response was lost.
-            if reservation.id.purchase != claim.id.purchase { try await caller.requireOrder(of: reservation) }
+            if reservation.id.purchase != claim.id.purchase {
+                let last: Reservation = try await caller.latest(after: reservation)
+                guard last.isLive else { throw .ended(reservation, as: last) }
+            }
             caller.telemetry.replayed("reserve", by: strategy, since: start)
         }
         return reservation

@@ -48,10 +48,12 @@ final class Resolver: Sendable {
 
     /// With `countsSeats`, taken seats are reported as `outOfStock`, which says whether and when they may come free.
     ///
-    /// - Parameter known: the reservation, if the caller has just read it.
+    /// - Parameters:
+    ///   - known: the reservation, if the caller has just read it.
+    ///   - followsOrder: whether to go on with the order's last reservation if this one has been replaced.
     func resolve(
         _ kind: Resolution.Kind, _ id: ReservationID, holder: String, key: String?, actor: String,
-        countsSeats: Bool = false, known: Reservation? = nil
+        countsSeats: Bool = false, known: Reservation? = nil, followsOrder: Bool = false
     ) async throws(ReservationError) -> Reservation {
         let builder = RequestBuilder(configuration: caller.configuration)
         let request: RequestName? =
@@ -59,7 +61,7 @@ final class Resolver: Sendable {
             ? builder.resolution(kind, of: id, holder: holder, key: key, actor: actor).request?.name : nil
         return try await decide(
             Operation(kind), on: id, seats: [], hasKey: key != nil, payment: kind == .confirm ? key : nil,
-            countsSeats: countsSeats, onlyRepeating: request
+            countsSeats: countsSeats, followsOrder: followsOrder, onlyRepeating: request
         ) { (id, grouping) -> GroupedAttempt<ResolutionBatcher.Answer> in
             let resolution = builder.resolution(kind, of: id, holder: holder, key: key, actor: actor)
             // A batch overwrites this with its own size.
@@ -70,15 +72,28 @@ final class Resolver: Sendable {
         }
     }
 
+    /// - Parameter followsOrder: whether to go on with the order's last reservation if this one has been replaced.
+    func extend(_ change: HoldExtension, followsOrder: Bool) async throws(ReservationError) -> Reservation {
+        try await decide(
+            .extend, on: change.id, seats: [], hasKey: change.request != nil, followsOrder: followsOrder,
+            onlyRepeating: nil
+        ) { id, _ in
+            await Result { () async throws(StoreError) in
+                try await caller.store.extend(
+                    HoldExtension(id: id, holder: change.holder, ttl: change.ttl, request: change.request))
+            }
+        }
+    }
+
     /// - Parameters:
     ///   - seats: those that a change asks for. Alternatives are offered for them.
     ///   - kept: the lines that a change begins with, for the sentence of its refusal.
-    func run<Try: Attempt>(
-        _ operation: Operation, on id: ReservationID, seats: [Bucket] = [], kept: [Line] = [], hasKey: Bool = true,
+    func edit<Try: Attempt>(
+        _ operation: Operation, on id: ReservationID, seats: [Bucket], kept: [Line],
         _ attempt: (ReservationID, Grouping) async -> Try
     ) async throws(ReservationError) -> Reservation where Try.Outcome == ResolutionOutcome {
         do {
-            return try await decide(operation, on: id, seats: seats, hasKey: hasKey, onlyRepeating: nil, attempt)
+            return try await decide(operation, on: id, seats: seats, hasKey: true, onlyRepeating: nil, attempt)
         } catch {
             throw error.keeping(kept)
         }
@@ -88,7 +103,7 @@ final class Resolver: Sendable {
     ///   repetition. Otherwise two returns of the same units would both be refunded.
     private func decide<Try: Attempt>(
         _ operation: Operation, on id: ReservationID, seats: [Bucket], hasKey: Bool, payment: String? = nil,
-        countsSeats: Bool = false, onlyRepeating request: RequestName?,
+        countsSeats: Bool = false, followsOrder: Bool = false, onlyRepeating request: RequestName?,
         _ attempt: (ReservationID, Grouping) async -> Try
     ) async throws(ReservationError) -> Reservation where Try.Outcome == ResolutionOutcome {
         let start = caller.clock.now
@@ -105,8 +120,17 @@ final class Resolver: Sendable {
                 try await caller.store.reservation(id, holder: holder)
             }
         }
+        func last(after reservation: Reservation) async throws(ReservationError) -> Reservation {
+            var reader: Retry = retry
+            return try await reader.call { () async throws(StoreError) in try await caller.last(after: reservation) }
+        }
+        while followsOrder, case .conflict(let found) = outcome {
+            let present: Reservation = try await last(after: found)
+            guard present.id != found.id else { break }
+            outcome = try await send(present.id)
+        }
         // The hold may have been replaced by a late confirmation whose answer got lost: go on with the new one.
-        if case .conflict(let found) = outcome, found.state == .expired,
+        if !followsOrder, case .conflict(let found) = outcome, found.state == .expired,
             let successor = try await read(found.id.replacement, holder: found.holder)
         {
             outcome = try await send(successor.id)
@@ -137,12 +161,12 @@ final class Resolver: Sendable {
             return reservation
         // After a lost answer, this request may have extended the hold to its hard deadline itself: that is a success.
         case .extensionLimit(let reservation) where retry.wasInDoubt, .repeated(let reservation):
-            if operation.promisesHold, !retry.wasInDoubt {
-                let states: [Reservation.State] = operation == .extend ? [.held] : [.held, .confirmed]
-                try await caller.requireOrder(of: reservation, in: states)
-            }
+            let checksOrder: Bool = operation.promisesHold && !retry.wasInDoubt
+            let present: Reservation = checksOrder || followsOrder ? try await last(after: reservation) : reservation
+            let isKept: Bool = operation == .extend ? present.state == .held : present.isLive
+            if checksOrder, !isKept { throw .ended(reservation, as: present) }
             caller.telemetry.replayed(operation.rawValue, since: start)
-            return reservation
+            return followsOrder ? present : reservation
         case .conflict(let reservation): throw .conflict(reservation, operation.rawValue, attempts: attempts)
         case .extensionLimit(let reservation):
             throw ReservationError(

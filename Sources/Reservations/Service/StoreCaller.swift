@@ -160,14 +160,4 @@ final class StoreCaller: Sendable {
     func latest(after reservation: Reservation) async throws(ReservationError) -> Reservation {
         try await withRetry { () async throws(StoreError) in try await last(after: reservation) }
     }
-
-    /// Returns the last reservation of a repeated request's order, and throws unless it is in one of these states.
-    @discardableResult
-    func requireOrder(
-        of repeated: Reservation, in states: [Reservation.State] = [.held, .confirmed]
-    ) async throws(ReservationError) -> Reservation {
-        let last: Reservation = try await latest(after: repeated)
-        guard states.contains(last.state) else { throw .ended(repeated, as: last) }
-        return last
-    }
 }

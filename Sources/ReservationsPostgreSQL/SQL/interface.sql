@@ -123,6 +123,7 @@ BEGIN
             WHEN result.outcome <> 'conflict' THEN 'XX000 has the unexpected outcome ' || result.outcome
             WHEN answer->>'state' = 'expired' THEN 'RS102 was not confirmed in time'
             WHEN answer->>'replacedBy' IS NOT NULL THEN 'RS106 was replaced by reservation ' || (answer->>'replacedBy')
+                || ': the view reservation_order has the current_id of the whole order'
             WHEN answer->>'state' = 'confirmed' THEN 'RS103 is already confirmed'
             WHEN answer->>'state' = 'cancelled' THEN 'RS104 was already cancelled'
             WHEN answer->>'state' = 'returned' THEN 'RS105 was already returned'

@@ -24,7 +24,7 @@ struct UpgradeTests {
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (17, "fc11a84cc55b6c6a1b3fc921dc236fa9"),
+                (SchemaSource.revision, digests.last) == (17, "fd91cd5b76215167a6adf68408d6a7f2"),
                 "Update the digest here. If a function has changed or is new, also raise the revision.")
         }
     }

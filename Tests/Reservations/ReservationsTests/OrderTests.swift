@@ -105,4 +105,42 @@ struct OrderTests {
             #expect(refusal == .busy && rounds.value == 3)
         }
     }
+
+    @Test("A call for one reservation that was replaced names the call for the whole order")
+    func strictCalls() async throws {
+        let service = try ReservationService(store: store)
+        let id = try await service.reserve([Line(a)], for: "ann").id
+        try await service.orders.editCart(id, for: "ann", key: "k") { $0[a] = 2 }
+        let calls: [String: () async throws -> Reservation] = [
+            "`orders.cancel`": { try await service.cancel(id, for: "ann") },
+            "`applyPayment` with a closure": { try await service.confirm(id, for: "ann") },
+            "`orders.editCart`": { try await service.orders.change(id, to: [Line(a)], for: "ann", key: "k") },
+            "`orders.editSale`": { try await service.giveBack(id, for: "ann") },
+        ]
+        for (name, call) in calls {
+            let error = await #expect(throws: ReservationError.self) { try await call() }
+            #expect(error?.code.name == "already-changed" && error?.message.contains(name) == true)
+        }
+    }
+
+    /// Fails every read of a reservation or an order.
+    private struct UnreadableStore: OrderStoreWrapper {
+        let orders: any OrderStore
+        var inner: any ReservationStore { orders }
+
+        func reservation(_ id: ReservationID, holder: String?) async throws(StoreError) -> Reservation? {
+            throw StoreError(.failed, "A read.")
+        }
+
+        func orders(of ids: [ReservationID]) async throws(StoreError) -> [ReservationID: Order] {
+            throw StoreError(.failed, "A read.")
+        }
+    }
+
+    @Test("Extending a hold without edits reads nothing, even when it is repeated")
+    func plainExtension() async throws {
+        let service = try ReservationService(store: UnreadableStore(orders: store))
+        let id = try await service.reserve([Line(a)], for: "ann").id
+        for _ in 0..<2 { #expect(try await service.extend(id, for: "ann", key: "k").id == id) }
+    }
 }

@@ -78,7 +78,6 @@ enum ChangeChecks {
         let changed = ReservationError.Code.alreadyChanged(to: try await shop.change(old, to: Line(a, quantity: 2)).id)
         try await refused(changed) { try await shop.confirm(old) }
         try await refused(changed) { try await shop.service.cancel(old.id, for: "ann") }
-        try await refused(changed) { try await shop.service.extend(old.id, for: "ann") }
         try await refused(changed) { try await shop.service.giveBack(old.id, for: "ann") }
         try await refused(changed) { try await shop.change(old, to: Line(a), key: "another") }
         try await refused(changed) { try await shop.service.acting(as: "eve", reason: "fraud").cancel(old.id) }

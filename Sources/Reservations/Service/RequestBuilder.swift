@@ -19,12 +19,26 @@ struct RequestBuilder: Sendable {
         // The fingerprint uses the caller's `ttl`, because the default may change before the request is repeated.
         let fingerprint = Fingerprint.of("reserve", cart, [Fingerprint.text(of: ttl)])
         let claim = try claim(cart, for: holder, ttl: ttl, key: key, fingerprint: fingerprint)
+        return (claim, try strategy(for: cart))
+    }
+
+    /// Throws if the cart does not suit its strategy.
+    func strategy(for cart: Cart) throws(ReservationError) -> Strategy {
         try configuration.checkLines(of: cart)
         let strategy = configuration.strategy(for: cart)
         if let most = strategy.maximumBuckets, cart.lines.count > most {
             throw .tooManyBuckets(cart.lines.count, maximum: most, strategy: strategy.name)
         }
-        return (claim, strategy)
+        return strategy
+    }
+
+    /// Builds the probe of a request whose closure chooses the lines. Its fingerprint therefore has no lines.
+    func probe(
+        forClosureOf holder: String, ttl: Duration?, key: String
+    ) throws(ReservationError) -> (claim: Claim, strategy: Strategy) {
+        try limits.check(holder: holder, key: key)
+        let fingerprint: String = Fingerprint.of("reserve-chosen", [Fingerprint.text(of: ttl)])
+        return (try claim(Cart(probing: "none"), for: holder, ttl: ttl, key: key, fingerprint: fingerprint), .atomic)
     }
 
     /// Builds a claim for a nonexistent seat, which can only replay an earlier result for its key. The fingerprint

@@ -215,6 +215,41 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
+    /// Holds the lines that your closure chooses, for requests such as "order again" or "any free doctor".
+    ///
+    /// ```swift
+    /// let hold = try await service.reserve(for: "buyer-7", key: "click-1") {
+    ///     let free = try await service.availability(of: "concert").filter { $0.available > 0 }
+    ///     return free.prefix(2).map { Line($0.bucket) }
+    /// }
+    /// ```
+    ///
+    /// If you repeat the call with the same key, it does not run the closure, and behaves like a repeated
+    /// ``reserve(_:for:ttl:key:)``. If several calls with one key run at the same time, all of them get the same hold.
+    ///
+    /// - Parameters:
+    ///   - holder: the buyer's id. Use an opaque id, not a name or an address.
+    ///   - ttl: how long the hold lasts. If it is `nil`, ``Configuration/hold`` applies.
+    ///   - key: the idempotency key. Create a new one for each purchase.
+    ///   - isolation: the actor on which the closure runs. The default is the caller's.
+    ///   - choose: returns the lines to hold, or throws if it finds none. If too few units are free, it runs again. If it
+    ///     then returns lines that it has tried before, the call throws their shortage.
+    /// - Returns: the reservation in its current state.
+    /// - Throws: the closure's error, or the same errors as ``reserve(_:for:ttl:key:)``. The code is
+    ///   ``ReservationError/Code/invalidRequest(_:)`` if the closure returns no lines, or an item that has a waiting line.
+    public func reserve(
+        for holder: String, ttl: Duration? = nil, key: String, isolation: isolated (any Actor)? = #isolation,
+        _ choose: nonisolated(nonsending) () async throws -> [Line]
+    ) async throws -> Reservation {
+        switch try await prepare({ (builder) throws(ReservationError) in
+            try builder.probe(forClosureOf: holder, ttl: ttl, key: key)
+        }) {
+        case .repeated(let reservation): return reservation
+        case .new(let probe, _):
+            return try await ClosureReserver(service: self, reserver: reserver, probe: probe).run(choose)
+        }
+    }
+
     private enum Request {
         case new(Claim, Strategy)
         case repeated(Reservation)
@@ -222,7 +257,7 @@ public final class ReservationService: Service, Sendable {
 
     /// Builds a claim. If the present settings refuse it, its key is looked up, because earlier settings may have accepted it.
     private func prepare(
-        _ build: (RequestBuilder) throws(ReservationError) -> (claim: Claim, strategy: Strategy)
+        _ build: @Sendable (RequestBuilder) throws(ReservationError) -> (claim: Claim, strategy: Strategy)
     ) async throws(ReservationError) -> Request {
         do throws(ReservationError) {
             let (claim, strategy) = try build(requests)
@@ -238,7 +273,7 @@ public final class ReservationService: Service, Sendable {
         }
     }
 
-    private func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
+    func reserve(_ claim: Claim, by strategy: Strategy) async throws(ReservationError) -> Reservation {
         try await caller.withDeadline("reserve", by: strategy, wait: strategy.longestWait) {
             () async throws(ReservationError) in
             guard let line = strategy.line else { return try await self.reserver.reserve(claim, by: strategy) }

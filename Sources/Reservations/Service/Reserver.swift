@@ -84,22 +84,28 @@ final class Reserver: Sendable {
         return (outcome, result.attempts)
     }
 
-    /// Answers a request that the present settings refuse: it may have been accepted under earlier ones.
+    /// Answers a request as a repetition, or returns `nil` if its key is new.
     ///
     /// - Parameter probe: a claim with the request's key, for a bucket that does not exist.
-    func replay(_ probe: Claim, orThrow refusal: ReservationError) async throws(ReservationError) -> Reservation {
+    func replay(_ probe: Claim) async throws(ReservationError) -> Reservation? {
         let start = caller.clock.now
-        let outcome = try await caller.query("reserve", isTraced: false) {
-            [caller] () async throws(StoreError) -> ClaimOutcome? in
-            try await caller.store.hasRequest(probe.name) ? caller.store.claim(probe, by: .atomic) : nil
+        return try await caller.withDeadline("reserve", isTraced: false) { [self] () async throws(ReservationError) in
+            let outcome: ClaimOutcome? = try await caller.withRetry { () async throws(StoreError) in
+                try await caller.store.hasRequest(probe.name) ? caller.store.claim(probe, by: .atomic) : nil
+            }
+            guard let outcome, outcome.refusal == nil else { return nil }
+            return try await answer(outcome, to: probe, by: caller.configuration.strategy, attempts: 1, since: start)
         }
-        guard let outcome else { throw refusal }
-        switch outcome {
-        case .replayed, .key(.inProgress):
-            let strategy = caller.configuration.strategy
-            return try await answer(outcome, to: probe, by: strategy, attempts: 1, since: start)
-        default: throw refusal
+    }
+
+    /// Answers a request that the present settings refuse: it may have been accepted under earlier ones.
+    func replay(_ probe: Claim, orThrow refusal: ReservationError) async throws(ReservationError) -> Reservation {
+        do {
+            if let reservation = try await replay(probe) { return reservation }
+        } catch {
+            guard error.code == .idempotencyKeyReused else { throw error }
         }
+        throw refusal
     }
 
     /// Turns a final outcome into the call's result, and reports a success.

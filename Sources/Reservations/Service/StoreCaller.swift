@@ -15,7 +15,7 @@ final class StoreCaller: Sendable {
     private let reaper: Reaper
     private let timer: DeadlineTimer
     /// `nil` for a store without orders.
-    private let orderReader: OrderReader?
+    let orderReader: OrderReader?
 
     init(store: any ReservationStore, configuration: ReservationService.Configuration, telemetry: Telemetry) {
         self.store = store
@@ -70,7 +70,7 @@ final class StoreCaller: Sendable {
         guard let limit = timeLimit(wait: wait), clock.now - start >= limit else { return }
         throw ReservationError(
             .busy,
-            "The order has changed each time that your closure ran, and the call has exceeded its `timeout` of \(limit). "
+            "Another request was faster each time that your closure ran, and the call has exceeded its `timeout` of \(limit). "
                 + "Nothing was changed. Repeat it with the same arguments.", retryAfter: RetryAdvice.busy(attempts: 1))
     }
 

@@ -80,7 +80,11 @@ struct OrderTests {
             return true
         }
         try await service.acting(as: "eve", reason: "test").editSale(id, key: "k") { _ in count() }
-        #expect(runs == 3)
+        _ = try await service.reserve(for: "ann", key: "chosen") {
+            count()
+            return [Line(a)]
+        }
+        #expect(runs == 4)
     }
 
     @Test("A call whose order changes each time that its closure runs ends as busy", arguments: [false, true])

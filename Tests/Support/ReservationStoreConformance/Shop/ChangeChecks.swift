@@ -114,6 +114,10 @@ enum ChangeChecks {
         let (plain, served) = (try await shop.hold(Line(a)), try await shop.hold(Line(seats[0]), Line(seats[1])))
         let line = try WaitingLine(store: store, queue: InMemoryReservationQueue(), locks: locks)
         let orders = try shop.rig.service { $0.strategies["hall"] = .queued(line) }.orders
+        let chooser = try shop.rig.service { $0.strategies["hall"] = .queued(line) }
+        try await refused(as: "invalid-request") {
+            try await chooser.reserve(for: "bob", key: "k") { [Line(seats[2])] }
+        }
         let allQueued = try shop.rig.service(strategy: .queued(line)).orders
         for (orders, old, lines) in [
             (orders, plain, [Line(a), Line(seats[2])]), (orders, plain, [Line(seats[2])]),

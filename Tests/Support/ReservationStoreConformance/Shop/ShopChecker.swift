@@ -9,12 +9,13 @@ extension StoreConformance {
             + BestSeatChecks.all + SaleWindowChecks.all + RepetitionChecks.all + TotalsChecks.all + PaymentChecks.all
             + ConsumerChecks.all + HistoryChecks.all + EndedOrderChecks.all + StockDefaultChecks.all
             + OrderChecks.all + CartEditChecks.all + SaleEditChecks.all + ReturnKeyChecks.all + OrderPaymentChecks.all
-            + LongOrderChecks.all + WholeOrderChecks.all
+            + LongOrderChecks.all + WholeOrderChecks.all + ChosenLineChecks.all
     }
 
     /// The checks of the best seats and of windows of sale that must pass under each strategy.
     package static var strategyChecks: [ConformanceCheck] {
         BestSeatChecks.forEachStrategy + SaleWindowChecks.forEachStrategy + EndedOrderChecks.forEachStrategy
+            + ChosenLineChecks.forEachStrategy
     }
 }
 

@@ -29,7 +29,7 @@ struct OrderTests {
         let id = try await service.reserve([Line(a)], for: "ann").id
         try await service.orders.editCart(id, for: "ann", key: "k") { $0[a] = 2 }
         _ = try await service.applyPayment("p", to: id, for: "ann") { _ in true }
-        let order = try await service.orders.editSale(id, for: "ann", key: "k") { $0[a] = 3 }.order
+        let order = try await service.orders.editSale(id, for: "ann", key: "sale") { $0[a] = 3 }.order
         #expect(try decode(fields(of: order)) == order && fields(of: order)["state"] as? String == "confirmed")
         for reservation in try await service.orders.history(of: id, for: "ann") {
             var json = try fields(of: reservation)
@@ -79,7 +79,7 @@ struct OrderTests {
             count()
             return true
         }
-        try await service.acting(as: "eve", reason: "test").editSale(id, key: "k") { _ in count() }
+        try await service.acting(as: "eve", reason: "test").editSale(id, key: "sale") { _ in count() }
         _ = try await service.reserve(for: "ann", key: "chosen") {
             count()
             return [Line(a)]

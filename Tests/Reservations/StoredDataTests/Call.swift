@@ -20,6 +20,7 @@ enum Call: Codable {
     case items
     case events
     case best(item: String, count: Int, holder: String, key: String)
+    case chosen(lines: [Line], holder: String, key: String)
     case exchange(id: ReservationID, lines: [Line], holder: String, key: String)
     case seating(item: String)
     case payment(id: ReservationID, holder: String, payment: String)
@@ -69,6 +70,8 @@ enum Call: Codable {
             text(try await service.orders.giveBack(lines, of: id, for: holder, key: key))
         case .best(let item, let count, let holder, let key):
             text(try await service.reserve(best: BestSeats(item, count: count), for: holder, key: key))
+        case .chosen(let lines, let holder, let key):
+            text(try await service.reserve(for: holder, key: key) { lines })
         case .exchange(let id, let lines, let holder, let key):
             text(try await service.orders.exchange(id, to: lines, for: holder, key: key))
         case .seating(let item):

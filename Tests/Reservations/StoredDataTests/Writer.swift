@@ -148,9 +148,10 @@ struct Writer {
             try await make(.editCart(id: id, lines: vases(count), holder: holder, key: key))
         }
         _ = try await shop.service.applyPayment("대금", to: id, for: holder) { _ in true }
-        for (key, count) in [("더", 3), ("그대로", 3), ("파손", 1)] {
+        for (key, count) in [("교환", 3), ("유지", 3), ("파손", 1)] {
             try await make(.editSale(id: id, lines: vases(count), holder: holder, key: key))
         }
+        try await make(.chosen(lines: vases(1), holder: holder, key: "재주문"))
     }
 
     private mutating func seat() async throws {

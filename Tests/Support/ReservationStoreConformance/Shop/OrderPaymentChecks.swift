@@ -30,7 +30,7 @@ enum OrderPaymentChecks {
         let verdict = try await staff.applyPayment("payment", to: hold.id) { $0 == [Line(a, quantity: 2)] }
         try same(verdict, .sold(try await shop.order(hold).current), "The verdict")
         try same(try await shop.service.feed.page().events.last?.actor, "eve: transfer", "The actor")
-        let rest = try await shop.editSale(hold) { $0[a] = 1 }.order
+        let rest = try await shop.editSale(hold, key: "part") { $0[a] = 1 }.order
         try same(rest.purchase?.lines, [Line(a, quantity: 2)], "The purchase")
         for old in [hold, rest.current] {
             let again = { try await shop.service.applyPayment($0, to: old.id, for: "ann", if: unasked) }

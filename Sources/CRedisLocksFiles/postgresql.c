@@ -104,6 +104,10 @@ redis_locks_file redis_locks_postgresql_schema_11 = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/schema-11.sql"
     , 0};
 
+redis_locks_file redis_locks_postgresql_schema_12 = (const unsigned char[]){
+#embed "../ReservationsPostgreSQL/SQL/schema-12.sql"
+    , 0};
+
 redis_locks_file redis_locks_postgresql_payments = (const unsigned char[]){
 #embed "../ReservationsPostgreSQL/SQL/payments.sql"
     , 0};

@@ -61,6 +61,7 @@ extern redis_locks_file redis_locks_postgresql_schema_8;
 extern redis_locks_file redis_locks_postgresql_schema_9;
 extern redis_locks_file redis_locks_postgresql_schema_10;
 extern redis_locks_file redis_locks_postgresql_schema_11;
+extern redis_locks_file redis_locks_postgresql_schema_12;
 extern redis_locks_file redis_locks_postgresql_seats;
 extern redis_locks_file redis_locks_postgresql_triggers;
 

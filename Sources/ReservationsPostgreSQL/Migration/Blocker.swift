@@ -33,11 +33,12 @@ struct Blocker: Hashable {
         return blockers
     }
 
-    /// Returns the transactions that hold a stronger lock than a sale takes, on any table of the schema.
+    /// Returns the transactions that use a view of the schema, or hold a stronger lock on one of its tables than a sale takes.
     static func ofTables(in schema: String, asking client: PostgreSQLClient) async throws(DatabaseError) -> [Blocker] {
         let sql = """
-            SELECT \(columns) WHERE \(othersLocks) AND l.mode NOT IN ('AccessShareLock', 'RowShareLock', 'RowExclusiveLock')
-                AND l.relation IN (SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1)
+            SELECT \(columns) WHERE \(othersLocks) AND EXISTS (
+                SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = l.relation AND n.nspname = $1
+                    AND (c.relkind = 'v' OR l.mode NOT IN ('AccessShareLock', 'RowShareLock', 'RowExclusiveLock')))
             """
         return all(in: try await client.query(sql, [schema], mayCommit: false))
     }

@@ -6,6 +6,7 @@ package enum SchemaSource {
     package static let steps = [
         redis_locks_postgresql_schema_6, redis_locks_postgresql_schema_7, redis_locks_postgresql_schema_8,
         redis_locks_postgresql_schema_9, redis_locks_postgresql_schema_10, redis_locks_postgresql_schema_11,
+        redis_locks_postgresql_schema_12,
     ].map(text)
 
     /// The tables that the steps after this version lock against all other use, in the order in which a claim locks them.
@@ -29,10 +30,10 @@ package enum SchemaSource {
     /// Raise the revision with every new step and every change to a function's code. Released versions keep calling
     /// the functions, so use a new name if the parameters or results change. Do not drop an unused function at once,
     /// because a call that is running during the migration may still need it.
-    package static let revision = 17
+    package static let revision = 18
 
     /// Each version's first revision, which tells the version of a schema without rows. Add one with each step.
-    static let firstRevisions: KeyValuePairs<Int, Int> = [7: 3, 8: 6, 9: 9, 10: 12, 11: 13]
+    static let firstRevisions: KeyValuePairs<Int, Int> = [7: 3, 8: 6, 9: 9, 10: 12, 11: 13, 12: 18]
 
     static let tables: [String] = ["schema_version"] + names(after: #/CREATE TABLE (\w+)/#, upTo: latestVersion)
 

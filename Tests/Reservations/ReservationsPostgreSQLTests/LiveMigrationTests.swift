@@ -74,7 +74,7 @@ struct LiveMigrationTests {
                 } else {
                     try await store.migrate()
                 }
-                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "11")
+                #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "12")
                 #expect(try await value(Self.validIndexes, in: store) == "2")
             }
         }
@@ -104,7 +104,26 @@ struct LiveMigrationTests {
                 return migration
             }
             try await migration.value
-            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "11")
+            #expect(try await value("SELECT max(version) FROM schema_version", in: store) == "12")
+        }
+    }
+
+    @Test("it names a reader of a view that it replaces, and keeps the view's options")
+    func viewReader() async throws {
+        try await withStore({ $0.migrationTimeout = .milliseconds(1) }) { store in
+            let backToSchema11 = ["DELETE FROM schema_version WHERE version = 12", "DROP FUNCTION function_revision"]
+            try await run(backToSchema11 + ["ALTER VIEW reservation_stock SET (security_barrier)"], on: store)
+            let error = try await Bystander(client: store.client).during(
+                ["SELECT FROM reservation_order"], commits: false
+            ) {
+                await #expect(throws: StoreError.self) { try await store.migrate() }
+            }
+            #expect(error?.code == .busy && error?.message.contains("because process ") == true, "\(error as Any)")
+            let schema = try #require(try await value("SELECT current_schema()", in: store))
+            let script = try PostgreSQLReservationStore.migrationScript(schema: schema)
+            try await run(["SET LOCAL statement_timeout = 0", script], on: store)
+            let options = "SELECT reloptions FROM pg_class WHERE oid = 'reservation_stock'::regclass"
+            #expect(try await value(options, in: store) == "{security_barrier=true}")
         }
     }
 

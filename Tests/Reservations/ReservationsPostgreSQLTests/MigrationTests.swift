@@ -69,7 +69,7 @@ struct MigrationTests {
     @Test("a schema that was a draft is refused with what to do, and not half used")
     func draft() async throws {
         try await withStore { store in
-            _ = try await store.client.query("UPDATE schema_version SET version = version - 6")
+            _ = try await store.client.query("UPDATE schema_version SET version = version - 7")
             let error = await #expect(throws: StoreError.self) { try await store.migrate() }
             #expect(error?.code == .misconfigured)
             #expect(error?.message.contains("DROP SCHEMA") == true)

@@ -21,10 +21,11 @@ struct UpgradeTests {
                     "836f061b826695c209637605f615540f", "86a3e8bd1ae140d1234f75cb2652ea02",
                     "0aa04bd29e2113f5c846380fddd5b7bb", "0a7721c942cad0bfa06cf2fc23ceb23e",
                     "58430e38d9b0cd7b1ba46b995155f445", "65e7611fe60dd8ddb70a437f7c25899b",
+                    "ffdf904e3486c869a2f1184d76e2ff99",
                 ],
                 "Do not edit a step. Add a new step, and list its digest here.")
             #expect(
-                (SchemaSource.revision, digests.last) == (17, "fd91cd5b76215167a6adf68408d6a7f2"),
+                (SchemaSource.revision, digests.last) == (18, "fd91cd5b76215167a6adf68408d6a7f2"),
                 "Update the digest here. If a function has changed or is new, also raise the revision.")
         }
     }

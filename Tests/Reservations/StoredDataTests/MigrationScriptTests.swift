@@ -107,7 +107,7 @@ struct MigrationScriptTests {
             ),
             ("ALTER TABLE schema_version DROP usable_from", "your own"),
             ("INSERT INTO schema_version VALUES (1000, 999)", "newer version"),
-            ("UPDATE schema_version SET version = version - 6", "DROP SCHEMA"),
+            ("UPDATE schema_version SET version = version - 7", "DROP SCHEMA"),
         ])
     func refusals(change: String, words: String) async throws {
         try await withDatabase(nil) { database in

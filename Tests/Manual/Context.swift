@@ -56,6 +56,10 @@ public struct Database: Sendable {
     public func order(_ id: ReservationID) async throws -> (holder: String, owner: String)? { fatalError() }
     public func amountPaid(for lines: [Line], in order: Order) async throws -> Int { fatalError() }
     public func usableRooms(_ room: String, on night: String) async throws -> Int { fatalError() }
+    public func cartNumber(of buyer: String) async throws -> Int { fatalError() }
+    public func endCart(_ number: Int, of buyer: String) async throws {}
+    public func firstWaiting(for ticket: Bucket) async throws -> (id: String, buyer: String)? { fatalError() }
+    public func removeWaiting(_ id: String) async throws {}
 }
 
 public struct Cache: Sendable {
@@ -71,6 +75,11 @@ public struct Bank: Sendable {
 public struct NotYours: Error { public init() {} }
 public struct NotFinished: Error { public init() {} }
 public struct NoSuchSeat: Error { public init() {} }
+public struct EmptyCart: Error { public init() {} }
+public struct SoldOut: Error { public init() {} }
+public var ticket: Bucket { fatalError() }
+public var click: String { fatalError() }
+public func sendOffer(_ offer: Reservation, idempotencyKey: String) async throws {}
 public func process(_ id: String) async throws {}
 public func computePrices() async throws -> String { fatalError() }
 public func export(_ step: Int, fence: Int64) async throws {}

@@ -171,8 +171,7 @@ final class EverydayShop: Sendable {
             let due = order.placedAt + 3 * 86_400
             if order.state == .held, order.current.expiresAt >= due { return order.current.expiresAt }
             guard order.current.hardDeadline >= due else { return nil }
-            return try await shop.extend(order.current.id, for: buyer, ttl: .seconds(3 * 86_400), key: "transfer")
-                .expiresAt
+            return try await shop.extend(id, for: buyer, ttl: .seconds(3 * 86_400), key: "transfer").expiresAt
         }
         // end
         try await body(shop, payByTransfer)

@@ -141,9 +141,11 @@ package final class Shop: Sendable {
     }
 
     /// The lines of a request for new units, checked against what is on offer.
-    func cart(_ lines: [ReservationRequest.Line], ofVisitor isVisitor: Bool = false) async throws -> [Line] {
+    func cart(_ lines: [ReservationRequest.Line], at pointer: String = "/lines", ofVisitor isVisitor: Bool = false)
+        async throws -> [Line]
+    {
         let catalogue: Catalogue = await catalogueWatch.catalogue(for: lines.map(\.item))
-        let cart: [Line] = try lines.cart(of: catalogue)
+        let cart: [Line] = try lines.cart(of: catalogue, at: pointer)
         if let bucket = cart.map(\.bucket).first(where: { !catalogue.offers($0.item, toVisitor: isVisitor) }) {
             // An invalid cart is reported as such, whatever it names.
             _ = try Cart(merging: cart, limits: settings.reservations.limits)

@@ -48,6 +48,7 @@ struct OpenAPITests {
             try await walk.look()
             try await walk.operate()
             try await walk.order()
+            try await walk.editOrder()
             try await walk.seat()
             // The walk must cover every operation except the event streams.
             let left = walk.unseen.filter { !$0.hasSuffix("/events") }
@@ -234,6 +235,19 @@ private final class Walk {
         try await ask(.POST, "/v1/admin/items/{id}/close", ["id": "poster"], token: token, body: reason, expect: 200)
         try await ask(.POST, "/v1/reservations", as: buyer, key: "4", body: one, expect: 409)
         try await ask(.POST, "/v1/admin/items/{id}/reopen", ["id": "poster"], token: token, body: reason, expect: 200)
+    }
+
+    func editOrder() async throws {
+        let (buyer, order, poster) = (Buyer(), "/v1/orders/{id}", #"[{"item":"poster"}]"#)
+        let held = try await ask(
+            .POST, "/v1/reservations", as: buyer, key: "1", body: TestService.posters(2), expect: 201)
+        let id = ["id": try #require(held.id)]
+        try await ask(.POST, order + "/extend", id, as: buyer, expect: 200)
+        try await ask(.POST, order + "/cart", id, as: buyer, key: "2", body: "{\"add\":\(poster)}", expect: 200)
+        try await ask(.POST, order + "/sale", id, as: buyer, key: "3", body: "{\"remove\":\(poster)}", expect: 409)
+        try await ask(.GET, "/v1/backend/orders/{id}", id, token: TestService.backendToken, expect: 200)
+        try await ask(.GET, "/v1/admin/orders/{id}", id, token: TestService.adminToken, expect: 200)
+        try await ask(.DELETE, order, id, as: buyer, expect: 200)
     }
 
     func seat() async throws {

@@ -64,8 +64,10 @@ struct ReservationRequest: Decodable {
 }
 
 extension [ReservationRequest.Line] {
-    /// - Parameter catalogue: The items on offer. Pass `nil` for a return, which may name any item that was ever sold.
-    func cart(of catalogue: Catalogue? = nil) throws -> [Reservations.Line] {
+    /// - Parameters:
+    ///   - catalogue: The items on offer. Pass `nil` for a return, which may name any item that was ever sold.
+    ///   - pointer: The place of this list in the body.
+    func cart(of catalogue: Catalogue? = nil, at pointer: String = "/lines") throws -> [Reservations.Line] {
         try enumerated().map { index, line in
             let bucket: Bucket =
                 switch (line.seat, line.night) {
@@ -73,7 +75,7 @@ extension [ReservationRequest.Line] {
                 case (let seat?, nil): .seat(line.item, seat)
                 case (nil, let night?): .night(line.item, night)
                 case (_?, _?):
-                    throw Problem.invalid("/lines/\(index)", "A line can have a seat or a night, but not both.")
+                    throw Problem.invalid("\(pointer)/\(index)", "A line can have a seat or a night, but not both.")
                 }
             if let kind = catalogue?.item(line.item)?.kind, kind != bucket.kind {
                 let advice =
@@ -82,7 +84,7 @@ extension [ReservationRequest.Line] {
                     case .night: "is sold by the night. Add \"night\" to the line."
                     case .counted: "has neither seats nor nights. Remove \"seat\" or \"night\" from the line."
                     }
-                throw Problem.invalid("/lines/\(index)", "\"\(line.item)\" \(advice)")
+                throw Problem.invalid("\(pointer)/\(index)", "\"\(line.item)\" \(advice)")
             }
             return Reservations.Line(bucket, quantity: line.quantity ?? 1)
         }
@@ -214,7 +216,7 @@ extension Request {
             names = words.filter { text[$0.endIndex...].first { !"\"' ".contains($0) }.map(":=[".contains) ?? false }
                 .map(String.init)
         }
-        let parts = ["line", "lines", "seat", "seats", "night", "nights", "quantity", "quantities", "qty"]
+        let parts = ["line", "lines", "seat", "seats", "night", "nights", "quantity", "quantities", "qty", "remove"]
         guard let name = names.sorted().first(where: { parts.contains($0.lowercased()) }) else { return }
         throw Problem.invalid(
             "/\(name)",

@@ -45,7 +45,11 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
             guard response.status.code >= 400, response.headers[.cacheControl] == nil else { return response }
             return Self.problem(for: response.status).response(in: context.language)
         } catch {
-            return await problem(for: error).response(in: context.language)
+            var problem: Problem = await problem(for: error)
+            if case .alreadyChanged = (error as? ReservationError)?.code {
+                problem.members.append(("orderRoute", .string(OrderRoutes.counterpart(of: request))))
+            }
+            return problem.response(in: context.language)
         }
     }
 

@@ -12,6 +12,24 @@ struct LinesRequest: Decodable {
     }
 }
 
+/// The body of an edit of an order's cart or sale.
+struct OrderEditRequest: Decodable {
+    let add: [ReservationRequest.Line]
+    let remove: [ReservationRequest.Line]
+    let restocking: Bool?
+
+    private enum Member: String, CodingKey, CaseIterable {
+        case add, remove, restocking
+    }
+
+    init(from decoder: any Decoder) throws {
+        let members = try decoder.members(Member.self, of: "An edit")
+        add = try members.decodeIfPresent([ReservationRequest.Line].self, forKey: .add) ?? []
+        remove = try members.decodeIfPresent([ReservationRequest.Line].self, forKey: .remove) ?? []
+        restocking = try members.decodeIfPresent(Bool.self, forKey: .restocking)
+    }
+}
+
 /// The reason for an operator's action, which the ledger records.
 struct Reason: Decodable {
     let text: String

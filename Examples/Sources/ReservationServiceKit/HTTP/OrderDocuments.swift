@@ -62,6 +62,10 @@ struct OrderDocuments {
         ])
     }
 
+    func json(_ change: OrderChange) -> JSON {
+        .object([("order", json(change.order)), ("removed", json(change.removed)), ("added", json(change.added))])
+    }
+
     private func json(_ lines: [Line]) -> JSON {
         .array(lines.map { .members($0.bucket.members + [("quantity", .int($0.quantity))]) })
     }

@@ -50,6 +50,21 @@ extension Problem {
         }
     }
 
+    /// Makes the pointers of an invalid request refer to another list than `/lines`. Any other error stays as it is.
+    ///
+    /// - Parameter move: gets what follows `/lines`, and returns the new pointer.
+    static func repointing(_ error: ReservationError, _ move: (String) -> String) -> any Error {
+        guard case .invalidRequest(let flaws) = error.code else { return error }
+        let moved: [(pointer: String, detail: String)] = flaws.map { flaw in
+            let old: String = pointer(flaw)
+            return (old.hasPrefix("/lines") ? move(String(old.trimmingPrefix("/lines"))) : old, flaw.detail)
+        }
+        return Problem(
+            code: error.code.name, status: .unprocessableContent, isRetryable: false,
+            members: [("errors", errors(moved))]
+        ) { language in error.sentence(in: language) }
+    }
+
     /// In this API a line has no `bucket` member.
     private static func pointer(_ flaw: ReservationError.Flaw) -> String {
         flaw.pointer.hasSuffix("/bucket") ? String(flaw.pointer.dropLast("/bucket".count)) : flaw.pointer
@@ -107,6 +122,13 @@ extension Problem {
     static var exchangeLeftToBackend: Problem {
         Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
             language == .korean ? "교환은 판매처에서 처리합니다." : "Only the shop can exchange a reservation."
+        }
+    }
+
+    /// The problem for a buyer who tries to take returned units out of the stock.
+    static var writeOffLeftToBackend: Problem {
+        Problem(code: Own.forbidden.rawValue, status: .forbidden, isRetryable: false) { language in
+            language == .korean ? "반품 상품의 폐기는 판매처에서 처리합니다." : "Only the shop can write returned units off."
         }
     }
 

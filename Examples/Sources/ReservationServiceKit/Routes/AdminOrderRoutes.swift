@@ -13,6 +13,10 @@ struct AdminOrderRoutes {
             let found: Reservation = try await shop.service.orders.reservation(context.reservationID)
             return Response.json(try await OrderDocuments(shop, for: nil).json(found))
         }
+        router.get("/v1/admin/orders/{id}") { _, context in
+            let order: Order = try await shop.service.acting(as: "operator", reason: "read").get(context.reservationID)
+            return Response.json(OrderDocuments(shop, for: nil).json(order))
+        }
         router.post("/v1/admin/reservations/{id}/confirm") { request, context in
             let body = try await request.decoded(OperatorConfirmation.self, upTo: bytes)
             return try await answer(acting(body.reason).confirm(context.reservationID, reference: body.reference))

@@ -19,6 +19,14 @@ struct BackendRoutes {
             }
             return .json(try await OrderDocuments(shop, for: user).json(shop.service.status(id, for: user.holder)))
         }
+        router.get("/v1/backend/orders/{id}") { request, context -> Response in
+            let id: ReservationID = try context.reservationID
+            guard let user = try user(request, context) else {
+                let order: Order = try await shop.service.acting(as: "backend", reason: "read").get(id)
+                return .json(OrderDocuments(shop, for: nil).json(order))
+            }
+            return .json(try await OrderDocuments(shop, for: user).json(shop.service.orders.get(id, for: user.holder)))
+        }
         router.get("/v1/backend/events") { request, _ in try await events(request) }
     }
 

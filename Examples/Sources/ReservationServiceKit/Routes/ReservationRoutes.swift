@@ -1,6 +1,6 @@
 import HTTPTypes
 import Hummingbird
-import Reservations
+@_spi(ReservationService) import Reservations
 
 /// The routes for a buyer, or for the backend on a buyer's behalf. Other buyers' reservations are reported as not
 /// found.
@@ -17,11 +17,6 @@ struct ReservationRoutes {
         }
         router.get("/v1/reservations/{id}") { request, context in
             try await one(request, context) { id, holder, _ in try await shop.service.status(id, for: holder) }
-        }
-        router.get("/v1/orders/{id}") { _, context -> Response in
-            let caller: Caller = try context.requireCaller()
-            let order: Order = try await shop.service.orders.get(context.reservationID, for: caller.holder)
-            return .json(OrderDocuments(shop, for: caller).json(order))
         }
         router.delete("/v1/reservations/{id}") { request, context in
             try await request.refuseParts(upTo: shop.settings.limits.bodyBytes)
@@ -60,9 +55,11 @@ struct ReservationRoutes {
             return try await one(request, context) { id, holder, key in
                 let key = try await key?.text(for: .extend(id, holder: holder), in: shop)
                 guard try context.requireCaller().isBackend else {
-                    return try await visitors.extend(id, for: holder, ttl: ttl, key: key)
+                    try visitors.requireRightToHold()
+                    let order: Order = try await shop.service.orders.get(id, for: holder)
+                    return try await visitors.extend(id, in: order, ttl: ttl, key: key, followsOrder: false)
                 }
-                return try await shop.service.extend(id, for: holder, ttl: ttl, key: key)
+                return try await shop.service.extend(id, for: holder, ttl: ttl, key: key, followsOrder: false)
             }
         }
     }
@@ -185,7 +182,7 @@ struct ReservationRoutes {
 
     private func requireRightToConfirm(_ context: ShopContext) async throws {
         guard try !context.requireCaller().isBackend else { return }
-        guard try await shop.letsBuyersConfirm() else { throw Problem.leftToBackend }
+        try await visitors.requireRightToConfirm()
     }
 
     private func one(

@@ -9,6 +9,7 @@ package enum ShopRouter {
         SystemRoutes(shop: shop).add(to: router)
         ItemRoutes(shop: shop).add(to: router)
         ReservationRoutes(shop: shop).add(to: router)
+        OrderRoutes(shop: shop).add(to: router)
         RequestRoutes(shop: shop).add(to: router)
         let admin = router.group().add(middleware: TokenGate(expected: shop.settings.adminToken))
         AdminRoutes(shop: shop).add(to: admin)

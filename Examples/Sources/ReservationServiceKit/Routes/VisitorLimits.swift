@@ -14,6 +14,10 @@ struct VisitorLimits {
         guard shop.settings.visitorsHold else { throw .holdsLeftToBackend }
     }
 
+    func requireRightToConfirm() async throws {
+        guard try await shop.letsBuyersConfirm() else { throw Problem.leftToBackend }
+    }
+
     func checkNewHold(ttl: Duration?) throws(Problem) {
         try requireRightToHold()
         guard let ttl, ttl > shop.settings.hold else { return }
@@ -24,13 +28,16 @@ struct VisitorLimits {
     }
 
     /// New units would get the expiry that the backend has granted for others.
+    func requireRightToAdd(to order: Order) throws(Problem) {
+        if order.state == .held, order.current.expiresAt > deadline(of: order) + 1 { throw .extendedByBackend }
+    }
+
+    /// The store refuses a change of any other reservation than the current one, unless it is a repetition.
     func checkChange(of id: ReservationID, to lines: [Line], for holder: String) async throws {
         let order: Order = try await shop.service.orders.get(id, for: holder)
-        let hold: Reservation = order.current
-        guard hold.id == id, hold.state == .held, hold.expiresAt > deadline(of: order) + 1 else { return }
-        let held: [Bucket: Int] = Dictionary(hold.lines.map { ($0.bucket, $0.quantity) }, uniquingKeysWith: +)
+        guard order.current.id == id else { return }
         let wanted: Cart = try Cart(merging: lines, limits: shop.settings.reservations.limits)
-        guard wanted.lines.allSatisfy({ $0.quantity <= held[$0.bucket] ?? 0 }) else { throw Problem.extendedByBackend }
+        if wanted.lines.contains(where: { $0.quantity > order.lines[$0.bucket] }) { try requireRightToAdd(to: order) }
     }
 
     /// The time counts from the order's first hold, or a change of the cart would start it again.
@@ -38,19 +45,21 @@ struct VisitorLimits {
         order.placedAt + shop.settings.hold * Self.totalFactor / .seconds(1)
     }
 
-    func extend(_ id: ReservationID, for holder: String, ttl: Duration?, key: String?) async throws -> Reservation {
-        try requireRightToHold()
-        let order: Order = try await shop.service.orders.get(id, for: holder)
+    func extend(_ id: ReservationID, in order: Order, ttl: Duration?, key: String?, followsOrder: Bool)
+        async throws(ReservationError) -> Reservation
+    {
         let deadline: Date = deadline(of: order)
         let hold: Reservation = order.current
+        let actsOnHold: Bool = followsOrder || hold.id == id
         var refusal: ReservationError?
-        if hold.id == id, hold.state == .held, .seconds(deadline.timeIntervalSince(hold.expiresAt)) < Self.transit * 2 {
+        if actsOnHold, hold.state == .held, .seconds(deadline.timeIntervalSince(hold.expiresAt)) < Self.transit * 2 {
             refusal = ReservationError(
                 .extensionLimit(hardDeadline: hold.expiresAt),
-                "Reservation \(id) is already held for as long as a visitor may extend it.")
+                "Reservation \(hold.id) is already held for as long as a visitor may extend it.")
         }
         let left: Duration = .seconds(deadline.timeIntervalSince(shop.observer.clock.now)) - Self.transit
         return try await shop.service.extend(
-            id, for: holder, ttl: ttl, key: key, atMost: max(left, .milliseconds(1)), refusal: refusal)
+            id, for: order.holder, ttl: ttl, key: key, followsOrder: followsOrder, atMost: max(left, .milliseconds(1)),
+            refusal: refusal)
     }
 }

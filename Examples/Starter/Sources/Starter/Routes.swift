@@ -9,6 +9,10 @@ struct HoldRequest: Decodable {
     let key: String
 }
 
+struct Buyer: Decodable {
+    let buyer: String
+}
+
 struct Payment: Decodable {
     let buyer: String
     let payment: String
@@ -38,6 +42,19 @@ func makeRouter(_ shop: Shop) -> Router<BasicRequestContext> {
             cart in cart[Shop.ticket] = body.quantity
         }
         return try context.responseEncoder.encode(change.order, from: request, context: context)
+    }
+
+    // Gives the buyer 15 minutes to pay.
+    router.post("holds/:id/extend") { request, context in
+        let body = try await request.decode(as: Buyer.self, context: context)
+        let hold = try await shop.reservations.extend(orderID(in: context), for: body.buyer, ttl: .seconds(900))
+        return try context.responseEncoder.encode(hold, from: request, context: context)
+    }
+
+    router.post("holds/:id/cancel") { request, context in
+        let body = try await request.decode(as: Buyer.self, context: context)
+        let order = try await shop.reservations.orders.cancel(orderID(in: context), for: body.buyer)
+        return try context.responseEncoder.encode(order, from: request, context: context)
     }
 
     // In your server, let only your backend call this route. A provider's webhook needs 200 for every verdict.

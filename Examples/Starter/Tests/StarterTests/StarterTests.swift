@@ -45,6 +45,17 @@ struct StarterTests {
         }
     }
 
+    @Test("A changed cart is extended and cancelled by its first id")
+    func cancelledCart() async throws {
+        try await withShop { shop, _ in
+            let id = try #require(try await post(shop, "/holds", #"{"buyer": "ann", "quantity": 1, "key": "1"}"#).id)
+            #expect(try await post(shop, "/holds/\(id)", #"{"buyer": "ann", "quantity": 10, "key": "2"}"#).id == id)
+            #expect(try await post(shop, "/holds/\(id)/extend", #"{"buyer": "ann"}"#).status == .ok)
+            #expect(try await post(shop, "/holds/\(id)/cancel", #"{"buyer": "ann"}"#).id == id)
+            #expect(try await post(shop, "/holds", #"{"buyer": "bob", "quantity": 10, "key": "1"}"#).status == .ok)
+        }
+    }
+
     @Test("An invalid request gets 422, and an outage of the store gets 503")
     func errors() async throws {
         try await withShop { shop, _ in

@@ -10,10 +10,23 @@ struct Checkout: Sendable {
     /// The shop's own tables.
     final class Database: Sendable {
         let waiting = Mutex<[(id: String, buyer: String)]>([])
-        private let cart = Mutex(1)
+        private let carts = Mutex<(present: Int, clicks: [String: Int])>((1, [:]))
 
-        func cartNumber(of buyer: String) async throws -> Int { cart.withLock { $0 } }
-        func endCart(_ number: Int, of buyer: String) async throws { cart.withLock { $0 = max($0, number + 1) } }
+        func record(_ click: String, of buyer: String) async throws -> (number: Int, isNew: Bool) {
+            carts.withLock { carts in
+                if let number = carts.clicks[click] { return (number, false) }
+                carts.clicks[click] = carts.present
+                return (carts.present, true)
+            }
+        }
+
+        func endCart(_ number: Int, of buyer: String, forgetting click: String) async throws {
+            carts.withLock { carts in
+                carts.clicks[click] = nil
+                if carts.present == number { carts.present += 1 }
+            }
+        }
+
         func removeWaiting(_ id: String) async throws { waiting.withLock { $0.removeAll { $0.id == id } } }
         func firstWaiting(for ticket: Bucket) async throws -> (id: String, buyer: String)? {
             waiting.withLock { $0.first }
@@ -30,16 +43,15 @@ struct Checkout: Sendable {
 
     /// Throws `EmptyCart` if the quantity is 0, and the buyer has no cart.
     func set(_ bucket: Bucket, to quantity: Int, click: String) async throws -> Order {
-        let number = try await db.cartNumber(of: buyer)
+        let (number, isNew) = try await db.record(click, of: buyer)
         do {
             let hold = try await service.reserve(for: buyer, key: "cart-\(number)") {
                 guard quantity > 0 else { throw EmptyCart() }
                 return [Line(bucket, quantity: quantity)]
             }
             return try await service.orders.editCart(hold.id, for: buyer, key: click) { $0[bucket] = quantity }.order
-        } catch let error as ReservationError where endings.contains(error.code.name) {
-            // UPDATE buyer SET cart_number = :number + 1 WHERE id = :buyer AND cart_number = :number
-            try await db.endCart(number, of: buyer)
+        } catch let error as ReservationError where isNew && endings.contains(error.code.name) {
+            try await db.endCart(number, of: buyer, forgetting: click)
             return try await set(bucket, to: quantity, click: click)
         }
     }
@@ -65,8 +77,8 @@ struct Checkout: Sendable {
                 try await sendOffer(offer, idempotencyKey: entry.id)
             } catch let error as ReservationError {
                 if case .outOfStock = error.code { break }
-                // Pass over a buyer whose offer has already ended, or who has reached a limit.
-                guard error.reservation != nil || ["buyer-limit", "hold-limit"].contains(error.code.name) else {
+                // Pass over a buyer whose offer has already ended, or who may have no more tickets.
+                guard error.reservation != nil || error.code.name == "buyer-limit" else {
                     throw error
                 }
             }

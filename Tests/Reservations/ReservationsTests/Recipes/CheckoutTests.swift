@@ -29,7 +29,7 @@ struct CheckoutTests {
                 _ = try await checkout.set(cap, to: 0, click: "no cap")
                 #expect(try await checkout.set(shirt, to: 0, click: "no shirt").state == .cancelled)
                 await #expect(throws: Checkout.EmptyCart.self) {
-                    try await checkout.set(shirt, to: 0, click: "no shirt")
+                    try await checkout.set(shirt, to: 0, click: "nothing left")
                 }
             },
             { _ in shop.advance(by: 600) },
@@ -42,6 +42,11 @@ struct CheckoutTests {
             let orders = try await [first, second, checkout.set(shirt, to: 2, click: "shirt \(round)")]
             #expect(Set(orders.map(\.id)).count == 1 && orders[2].lines == [Line(cap), Line(shirt, quantity: 2)])
             try await end(orders[0].id)
+        }
+        // Late repetitions stay with the first cart.
+        for (quantity, click) in [(2, "shirt 0"), (0, "no shirt")] {
+            let code = try await refusalCode { try await checkout.set(shirt, to: quantity, click: click) }
+            #expect(code?.name == "already-cancelled")
         }
         let states = try await service.orders.all().reduce(into: []) { $0.append($1.state.rawValue) }
         #expect(states.sorted() == ["cancelled", "confirmed", "expired", "held"])

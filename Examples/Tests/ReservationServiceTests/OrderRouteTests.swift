@@ -61,7 +61,8 @@ struct OrderRouteTests {
                 #expect(units(try await order.post("cart", key: "more", body)) == [5, 0, 2])
             }
             #expect(units(try await order.post("cart", key: "less", list("remove"))) == [4, 1, 0])
-            #expect(try await order.post("cart", key: "more", list("add")).code == "idempotency-key-reused")
+            let other = try await order.post("cart", key: "more", list("add"))
+            #expect(other.code == "idempotency-key-reused" && other.header("Idempotent-Replayed") == nil)
             try await order.pay()
             #expect(units(try await order.post("cart", key: "more", list("add", 2))) == [4, 0, 2])
             let again = try await order.post("sale", key: "more", list("add", 2))
@@ -72,7 +73,22 @@ struct OrderRouteTests {
             for _ in 0..<2 { #expect(units(try await order.post("sale", key: "torn", exchange)) == [4, 1, 1]) }
             #expect(try await order.post("sale", key: "torn", list("remove")).status == 422)
             let after = try await service.shop.service.availability(of: "poster")[0]
-            #expect([after.capacity, after.sold] == [before.capacity - 1, before.sold - 1])
+            #expect(after.capacity == before.capacity - 1 && after.sold == before.sold - 1)
+        }
+    }
+
+    @Test("A return that earlier limits have accepted can be repeated")
+    func lowerLimits() async throws {
+        try await TestService.with {
+            $0.limits.cartLines = 1
+        } _: { service in
+            let earlier = try ReservationService(store: service.shop.store)
+            let id = try await earlier.reserve(["A1", "A2"].map { Line(.seat("concert", $0)) }, for: "ann", key: "1").id
+            try await earlier.confirm(id, for: "ann")
+            try await earlier.orders.editSale(id, for: "ann", key: "all") { $0 = [] }
+            let body = #"{"remove":[{"item":"concert","seat":"A2"},{"item":"concert","seat":"A1"}]}"#
+            let answer = try await service.backend(.POST, "/v1/orders/\(id)/sale", for: "ann", key: "all", body: body)
+            #expect(units(answer) == [2, 2, 0], "\(answer.text)")
         }
     }
 
@@ -156,6 +172,9 @@ struct OrderRouteTests {
                 #expect(try await order.visit("sale", key: "3", body).status == 403)
             }
             #expect(units(try await order.visit("sale", key: "3", list("remove"))) == [2, 1, 0])
+            // The visitor's key has edited the cart, which does not keep the shop from using the same text.
+            #expect(try await order.visit("sale", key: "2", list("remove")).status == 422)
+            #expect(units(try await order.post("sale", key: "2", list("remove"))) == [1, 1, 0])
         }
     }
 

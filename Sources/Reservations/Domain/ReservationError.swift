@@ -173,7 +173,8 @@ public struct ReservationError: Error, Sendable {
         case itemClosed(String)
         /// A change, a partial return or an exchange has replaced the reservation.
         ///
-        /// `to` is the id of the reservation that replaced it; continue with that one.
+        /// `to` is the id of the reservation that replaced it, whose lines may differ. The message names the call that acts on
+        /// the whole order.
         case alreadyChanged(to: ReservationID)
         /// The holder cannot be erased, because they still have live holds or queued requests.
         ///

@@ -38,7 +38,7 @@ public struct ReservationLimits: Sendable, Hashable {
     public init() {}
 
     /// The most permissive limits, which accept every request that any valid limits accept.
-    static var widest: ReservationLimits {
+    @_spi(ReservationService) public static var widest: ReservationLimits {
         var limits = ReservationLimits()
         limits.linesPerRequest = 1_000
         limits.quantityPerLine = 1_000_000

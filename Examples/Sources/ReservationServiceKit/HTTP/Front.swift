@@ -127,7 +127,7 @@ package struct Front<Inner: HTTPResponder>: HTTPResponder where Inner.Context ==
     }
 
     private func decorate(_ response: inout Response, _ notes: RequestNotes.Values) {
-        if notes.isReplayed {
+        if notes.isReplayed, response.status.code < 400 {
             response.headers[.idempotentReplayed] = "true"
         } else if let token = notes.fencingToken, response.status == .created {
             response.headers[.fencingToken] = String(token)

@@ -1,5 +1,5 @@
 import Hummingbird
-import Reservations
+@_spi(ReservationService) import Reservations
 
 /// An edit of an order that a request gives as the lists `add` and `remove`.
 struct ListedEdit {
@@ -31,6 +31,8 @@ struct ListedEdit {
         do {
             return try Cart(merging: lines, limits: shop.settings.reservations.limits).lines
         } catch {
+            // Earlier limits may have accepted this request. The library applies the present ones to a new edit.
+            if let cart = try? Cart(merging: lines, limits: .widest) { return cart.lines }
             throw Problem.repointing(error) { pointer + $0 }
         }
     }

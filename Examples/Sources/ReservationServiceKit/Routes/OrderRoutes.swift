@@ -59,7 +59,7 @@ struct OrderRoutes {
         let caller: Caller = try context.requireCaller()
         if !caller.isBackend { try visitors.requireRightToHold() }
         let id: ReservationID = try context.reservationID
-        let key: String = try request.requiredKey.text
+        let key: String = try editKey(of: request, by: caller)
         let body = try await request.decoded(OrderEditRequest.self, upTo: bodyBytes)
         guard body.restocking == nil else {
             throw Problem.invalid("/restocking", "Only an edit of a sale can have \"restocking\". Send it without.")
@@ -79,7 +79,7 @@ struct OrderRoutes {
         let caller: Caller = try context.requireCaller()
         if !caller.isBackend { try await visitors.requireRightToConfirm() }
         let id: ReservationID = try context.reservationID
-        let key: String = try request.requiredKey.text
+        let key: String = try editKey(of: request, by: caller)
         let body = try await request.decoded(OrderEditRequest.self, upTo: bodyBytes)
         let restocks: Bool = body.restocking ?? true
         if !caller.isBackend, !body.add.isEmpty { throw Problem.exchangeLeftToBackend }
@@ -90,6 +90,14 @@ struct OrderRoutes {
                 try await edit.apply(to: &sale)
             }
         }
+    }
+
+    /// A visitor's keys are kept apart, or a click with the key `refund-1` would block the shop's own edit of the sale.
+    private func editKey(of request: Request, by caller: Caller) throws -> String {
+        let key: String = try request.requiredKey.text
+        // The library refuses an invalid key.
+        let isValid: Bool = (1...shop.settings.reservations.limits.textLength).contains(key.utf8.count)
+        return caller.isBackend || !isValid ? key : "visitor-" + shortDigest(of: key)
     }
 
     private func answer(_ order: Order, to caller: Caller) -> Response {

@@ -2,7 +2,7 @@ import Reservations
 
 enum LongOrderChecks {
     static let all = [
-        shopCheck("A cart takes 1,000 edits, and can then still be paid, and its sale edited", limit),
+        shopCheck("A cart takes 1,000 edits, and can then still be emptied or paid, and its sale edited", limit),
         shopCheck("A call with the first id of a long order skips to its last reservation", skipping),
     ]
 
@@ -34,6 +34,9 @@ enum LongOrderChecks {
         try await shop.confirm(last)
         try await shop.editSale(hold, key: "exchange") { $0[a] = 6 }
         try await shop.editSale(hold, key: "return") { $0[a] = 1 }
+        let unwanted = try await shop.hold(Line(a))
+        try await lengthen(unwanted, by: 1_000, in: shop)
+        try await shop.editCart(unwanted) { $0 = [] }
         try await shop.rig.expect(a, held: 0, sold: 1)
     }
 

@@ -56,8 +56,9 @@ public struct Database: Sendable {
     public func order(_ id: ReservationID) async throws -> (holder: String, owner: String)? { fatalError() }
     public func amountPaid(for lines: [Line], in order: Order) async throws -> Int { fatalError() }
     public func usableRooms(_ room: String, on night: String) async throws -> Int { fatalError() }
-    public func record(_ click: String, of buyer: String) async throws -> (number: Int, isNew: Bool) { fatalError() }
-    public func endCart(_ number: Int, of buyer: String, forgetting click: String) async throws {}
+    public func cartNumber(of buyer: String, unlessDone click: String) async throws -> Int? { fatalError() }
+    public func markDone(_ click: String, in id: ReservationID) async throws {}
+    public func endCart(_ number: Int, of buyer: String) async throws {}
     public func firstWaiting(for ticket: Bucket) async throws -> (id: String, buyer: String)? { fatalError() }
     public func removeWaiting(_ id: String) async throws {}
 }

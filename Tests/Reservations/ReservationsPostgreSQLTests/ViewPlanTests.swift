@@ -29,7 +29,7 @@ struct ViewPlanTests {
             let plan = try #require(json?.first?["Plan"] as? [String: Any])
             #expect(plan["Actual Rows"] as? Double == 500)
             // The compiler starts at 100,000.
-            #expect(try #require(plan["Total Cost"] as? Double) < 2_500 && rows(in: plan) < 25_000, "\(text)")
+            #expect(try #require(plan["Total Cost"] as? Double) < 1_000 && rows(in: plan) < 25_000, "\(text)")
         }
     }
 }

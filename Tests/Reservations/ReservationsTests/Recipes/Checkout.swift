@@ -10,21 +10,13 @@ struct Checkout: Sendable {
     /// The shop's own tables.
     final class Database: Sendable {
         let waiting = Mutex<[(id: String, buyer: String)]>([])
-        private let carts = Mutex<(present: Int, clicks: [String: Int])>((1, [:]))
+        let clicks = Mutex<[String: ReservationID]>([:])
+        private let cart = Mutex(1)
 
-        func record(_ click: String, of buyer: String) async throws -> (number: Int, isNew: Bool) {
-            carts.withLock { carts in
-                if let number = carts.clicks[click] { return (number, false) }
-                carts.clicks[click] = carts.present
-                return (carts.present, true)
-            }
-        }
-
-        func endCart(_ number: Int, of buyer: String, forgetting click: String) async throws {
-            carts.withLock { carts in
-                carts.clicks[click] = nil
-                if carts.present == number { carts.present += 1 }
-            }
+        func markDone(_ click: String, in id: ReservationID) async throws { clicks.withLock { $0[click] = id } }
+        func endCart(_ number: Int, of buyer: String) async throws { cart.withLock { $0 = max($0, number + 1) } }
+        func cartNumber(of buyer: String, unlessDone click: String) async throws -> Int? {
+            clicks.withLock { $0[click] } == nil ? cart.withLock { $0 } : nil
         }
 
         func removeWaiting(_ id: String) async throws { waiting.withLock { $0.removeAll { $0.id == id } } }
@@ -42,17 +34,19 @@ struct Checkout: Sendable {
     let endings = ["hold-expired", "already-cancelled", "already-confirmed", "already-returned"]
 
     /// Throws `EmptyCart` if the quantity is 0, and the buyer has no cart.
-    func set(_ bucket: Bucket, to quantity: Int, click: String) async throws -> Order {
-        let (number, isNew) = try await db.record(click, of: buyer)
+    func set(_ bucket: Bucket, to quantity: Int, click: String) async throws {
+        guard let number = try await db.cartNumber(of: buyer, unlessDone: click) else { return }
         do {
             let hold = try await service.reserve(for: buyer, key: "cart-\(number)") {
                 guard quantity > 0 else { throw EmptyCart() }
                 return [Line(bucket, quantity: quantity)]
             }
-            return try await service.orders.editCart(hold.id, for: buyer, key: click) { $0[bucket] = quantity }.order
-        } catch let error as ReservationError where isNew && endings.contains(error.code.name) {
-            try await db.endCart(number, of: buyer, forgetting: click)
-            return try await set(bucket, to: quantity, click: click)
+            try await service.orders.editCart(hold.id, for: buyer, key: click) { $0[bucket] = quantity }
+            try await db.markDone(click, in: hold.id)
+        } catch let error as ReservationError where endings.contains(error.code.name) {
+            // UPDATE buyer SET cart_number = :number + 1 WHERE id = :buyer AND cart_number = :number
+            try await db.endCart(number, of: buyer)
+            try await set(bucket, to: quantity, click: click)
         }
     }
     // end

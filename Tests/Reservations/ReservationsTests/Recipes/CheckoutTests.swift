@@ -20,16 +20,16 @@ struct CheckoutTests {
         #expect(try RecipeCopies.expectCurrent(in: "Checkout.swift") == 4)
     }
 
-    @Test("After a cart was emptied, has expired or was paid for, two tabs begin the same new order")
+    @Test("After a cart was emptied, has expired or was paid for, two tabs and their retries begin the same new order")
     func sessionCart() async throws {
         let (shirt, cap) = (Bucket.counted("shirt"), Bucket.counted("cap"))
         for bucket in [shirt, cap] { try await shop.store.stock(bucket, 9) }
         let endings: [(ReservationID) async throws -> Void] = [
             { _ in
-                _ = try await checkout.set(cap, to: 0, click: "no cap")
-                #expect(try await checkout.set(shirt, to: 0, click: "no shirt").state == .cancelled)
+                try await checkout.set(cap, to: 0, click: "no cap")
+                for _ in 0..<2 { try await checkout.set(shirt, to: 0, click: "no shirt") }
                 await #expect(throws: Checkout.EmptyCart.self) {
-                    try await checkout.set(shirt, to: 0, click: "nothing left")
+                    try await checkout.set(shirt, to: 0, click: "none left")
                 }
             },
             { _ in shop.advance(by: 600) },
@@ -37,16 +37,16 @@ struct CheckoutTests {
             { _ in },
         ]
         for (round, end) in endings.enumerated() {
-            async let first = checkout.set(shirt, to: 2, click: "shirt \(round)")
-            async let second = checkout.set(cap, to: 1, click: "cap \(round)")
-            let orders = try await [first, second, checkout.set(shirt, to: 2, click: "shirt \(round)")]
-            #expect(Set(orders.map(\.id)).count == 1 && orders[2].lines == [Line(cap), Line(shirt, quantity: 2)])
-            try await end(orders[0].id)
-        }
-        // Late repetitions stay with the first cart.
-        for (quantity, click) in [(2, "shirt 0"), (0, "no shirt")] {
-            let code = try await refusalCode { try await checkout.set(shirt, to: quantity, click: click) }
-            #expect(code?.name == "already-cancelled")
+            try await withThrowingDiscardingTaskGroup { tabs in
+                for bucket in [shirt, shirt, cap, cap] {
+                    tabs.addTask { try await checkout.set(bucket, to: 2, click: "\(bucket) \(round)") }
+                }
+            }
+            // A late repetition from the first cart.
+            if round > 0 { try await checkout.set(shirt, to: 0, click: "no shirt") }
+            let id = try #require(checkout.db.clicks.withLock { $0["\(cap) \(round)"] })
+            #expect(try await service.orders.get(id, for: "ann").lines == [cap, shirt].map { Line($0, quantity: 2) })
+            try await end(id)
         }
         let states = try await service.orders.all().reduce(into: []) { $0.append($1.state.rawValue) }
         #expect(states.sorted() == ["cancelled", "confirmed", "expired", "held"])

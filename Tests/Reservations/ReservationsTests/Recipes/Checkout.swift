@@ -99,4 +99,15 @@ struct Checkout: Sendable {
         // end
         return (hold.id, withHall)
     }
+
+    func holdAnyDoctor(for buyer: String) async throws -> Reservation {
+        // begin: docs/reservations/reservations.md
+        let hold = try await service.reserve(for: buyer, key: "click-1") {
+            let doctors = try await service.inventory.totals(of: ["kim/09:00", "lee/09:00"])
+            guard let free = doctors.first(where: { $0.available > 0 }) else { throw SoldOut() }
+            return [Line(.counted(free.item))]
+        }
+        // end
+        return hold
+    }
 }

@@ -17,7 +17,7 @@ struct CheckoutTests {
 
     @Test("Each copy of a recipe has the same code as its page")
     func copies() throws {
-        #expect(try RecipeCopies.expectCurrent(in: "Checkout.swift") == 4)
+        #expect(try RecipeCopies.expectCurrent(in: "Checkout.swift") == 5)
     }
 
     @Test("After a cart was emptied, has expired or was paid for, two tabs and their retries begin the same new order")
@@ -90,5 +90,16 @@ struct CheckoutTests {
         }
         #expect(try await second() == nil)
         #expect(try await service.availability(of: "hall").map { [$0.held, $0.sold] } == [[3, 2]])
+    }
+
+    @Test("Two buyers get different doctors, and a retry gets its own doctor although none is free")
+    func anyDoctor() async throws {
+        for slot in ["kim/09:00", "lee/09:00"] { try await shop.store.stock(.counted(slot), 1) }
+        async let first = checkout.holdAnyDoctor(for: "ann")
+        async let second = checkout.holdAnyDoctor(for: "bob")
+        let holds = try await [first, second]
+        #expect(holds[0].lines != holds[1].lines)
+        #expect(try await checkout.holdAnyDoctor(for: "ann") == holds[0])
+        await #expect(throws: Checkout.SoldOut.self) { try await checkout.holdAnyDoctor(for: "cy") }
     }
 }

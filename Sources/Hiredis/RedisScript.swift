@@ -63,14 +63,6 @@ package struct RedisScriptCall {
         }
     }
 
-    /// A call of `script`, which wraps this call's script, with the same keys and additional arguments.
-    package func wrapped(in script: RedisScript, adding arguments: [String]) -> RedisScriptCall {
-        RedisScriptCall(script, keys: keyCount) { [write] command in
-            write(&command)
-            for argument in arguments { command.append(argument) }
-        }
-    }
-
     /// EVALSHA, or EVAL where the server does not have the script.
     func command(bySource: Bool) -> RedisCommand {
         var command: RedisCommand =

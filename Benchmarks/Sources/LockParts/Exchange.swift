@@ -14,7 +14,7 @@ public struct Exchange: Sendable {
         Exchange(name: "command, short reply", command: RedisCommand("PING")),
         Exchange(
             name: "command, reply of a grant",
-            command: RedisCommand("EVAL", "return {1, '1795551474000001', 10000, 1795551474000001}", "0")),
+            command: RedisCommand("EVAL", "return {'granted', 1795551474000001, 1795551474000001}", "0")),
     ]
 
     /// Sends the command `count` times in sequence. The connection is opened before `begin` and closed after `end`.

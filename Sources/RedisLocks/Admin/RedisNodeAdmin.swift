@@ -66,7 +66,8 @@ struct RedisNodeAdmin {
         case .sequence: RedisCommand("XINFO", "STREAM", keyspace.sequenceKey(of: name, isCluster: facts.isCluster))
         case .lanes(let isGuarded):
             RedisCommand(
-                "ZSCORE", keyspace.lanesKey, Keyspace.laneMember(of: name, runID: facts.runID, isGuarded: isGuarded))
+                "ZSCORE", keyspace.lanesKey,
+                Keyspace.lanePrefix(runID: facts.runID, isGuarded: isGuarded) + String(name.lane))
         // Any cheap command will do, but in a Cluster it must not be redirected.
         case nil where facts.isCluster: RedisCommand("PING")
         case nil: RedisCommand("HMGET", keyspace.bootKey, "fence")

@@ -48,11 +48,11 @@ struct RequestBatch {
     /// Small enough that the client prepares one batch while the server runs another, and that a script takes under 1 ms.
     static let capacity: Int = 32
 
-    private static let acquire: RedisScript = RedisScript(source: LockScripts.acquireBatch)
-    private static let guardedAcquire: RedisScript = RedisScript(source: LockScripts.term + LockScripts.acquireBatch)
     private static let release: RedisScript = RedisScript(source: LockScripts.releaseBatch)
 
-    static func scripts(isGuarded: Bool) -> [RedisScript] { [isGuarded ? guardedAcquire : acquire, release] }
+    static func scripts(for topology: GrantingScript.Topology) -> [RedisScript] {
+        [GrantingScript.acquireBatch.script(for: topology), release]
+    }
 
     let kind: Kind
     private(set) var members: [Member]
@@ -97,22 +97,28 @@ struct RequestBatch {
                 for member in members { command.append(bytes: member.owner.bytes) }
             }
         }
-        let call = RedisScriptCall(Self.acquire, keys: members.count + 2) { [members] command in
+        let topology = GrantingScript.Topology(
+            hasLanes: hasLanes, hasQuarantine: rule.quarantine > 0, hasTerm: term != nil)
+        return RedisScriptCall(GrantingScript.acquireBatch.script(for: topology), keys: members.count + 2) {
+            [members] command in
             for member in members { command.append(bytes: member.name.bytes) }
             let tokens = hasLanes ? keyspace.lanesKey : keyspace.sequenceKey
             command.append(tokens)
             // Without the restart guard, a user needs no permission for the boot record.
             command.append(rule.usesBootRecord ? keyspace.bootKey : tokens)
             command.append(ttl)
-            command.append(rule.argument)
+            command.append(optional: rule.knownPause)
+            command.append(rule.quarantine)
             command.append(runID)
-            command.append(isDurable ? "1" : "0")
+            command.append(flag: isDurable)
+            command.append(term?.id ?? "")
+            command.append(optional: term?.pauseEnd)
             for member in members { command.append(bytes: member.owner.bytes) }
             guard hasLanes else { return }
             for member in members { command.append(member.top) }
-            for member in members { command.append(member.name.lane) }
+            let prefix: String = Keyspace.lanePrefix(runID: runID, isGuarded: topology.hasQuarantine)
+            for member in members { command.append(prefix + String(member.name.lane)) }
         }
-        return term.map { call.wrapped(in: Self.guardedAcquire, adding: $0.arguments) } ?? call
     }
 
     /// One response for each member; `nil` for a member that has met an error, and must be sent alone.

@@ -23,15 +23,13 @@ final class RequestBatcher {
     private static let probeInterval: Duration = .seconds(1)
 
     private let node: RedisLockNode
-    private let isGuarded: Bool
     private var state: State
     private var batches: [RequestBatch] = []
     private var isFlushPlanned: Bool = false
     private var connection: RedisConnection { node.connection }
 
-    init(_ node: RedisLockNode, isGuarded: Bool) {
+    init(_ node: RedisLockNode) {
         self.node = node
-        self.isGuarded = isGuarded
         state = .untested(probesAt: node.reactor.now)
     }
 
@@ -161,7 +159,7 @@ final class RequestBatcher {
         state = .probing
         let probe = ShardingProbe(runID: facts.runID, name: member.name, keyspace: node.keyspace)
         // Where SCRIPT LOAD is refused, the scripts are sent by EVAL.
-        let loads = RequestBatch.scripts(isGuarded: isGuarded).map(\.loadCommand)
+        let loads = RequestBatch.scripts(for: node.topology).map(\.loadCommand)
         // Use the member's deadline, so that a silent connection is replaced no later than without the probe.
         connection.submit(loads + probe.commands, deadline: member.deadline) {
             [self, generation = connection.generation] in

@@ -59,7 +59,7 @@ final class RedisReplicatedMaster: ReplicatedMaster {
 
     func record(_ term: Term, deadline: Instant, completion: @escaping (Result<Term?, NodeFailure>) -> Void) {
         let key = termsKey
-        let call = RedisScriptCall(Self.recordScript, keys: [key.name], arguments: term.arguments)
+        let call = RedisScriptCall(Self.recordScript, keys: [key.name], arguments: [term.id, "\(term.pauseEnd)"])
         node.connection.evaluate(call, deadline: deadline) { [self] result in
             let explained = result.map { $0.serverError.map { .error(Self.recordScript.explained($0)) } ?? $0 }
             completion(reply(explained, key: key.number).map { Self.time($0).map { Term(id: term.id, pauseEnd: $0) } })

@@ -50,9 +50,6 @@ package struct Term: Sendable, Equatable {
         self.id = id
         self.pauseEnd = pauseEnd
     }
-
-    /// The term as script arguments.
-    var arguments: [String] { [id, "\(pauseEnd)"] }
 }
 
 /// What a master says of itself.

@@ -89,6 +89,10 @@ package struct AcquireRequest: Sendable, Equatable {
 }
 
 extension AcquireRequest {
+    /// Whether a ticket keeps its place while the server pauses. On one of several nodes it must not, because the others
+    /// may grant it, and its holder would then not release it on this node.
+    package var outlastsPause: Bool { kind.ticket?.mayWait == true && top == 0 }
+
     /// The rule for the server process that gets the request.
     package func restartRule(forProcess process: @autoclosure () -> Int) -> RestartRule {
         checkedProcess == nil || checkedProcess == process() ? restartRule : .uncheckedProcess

@@ -43,18 +43,17 @@ package enum NodeResponse: Sendable, Equatable {
 
 /// The large cases are boxed, so that the replies to plain locks are cheap to copy.
 package enum NodeReply: Sendable, Equatable {
-    /// ACQUIRE 1: `top` is the last token of the block.
+    /// `top` is the last token of the block.
     case granted(top: Int64)
-    /// ACQUIRE 2: the names were granted, but the proposed tokens were refused, because `top` was already given out.
+    /// The names were granted, but the proposed tokens were refused, because `top` was already given out.
     case passed(top: Int64)
-    /// ACQUIRE 0: the name is held for `remaining` ms (`nil` if unknown), and `by` is a holder's name. ACQUIRE_WAITING asks the
+    /// The name is held for `remaining` ms (`nil` if unknown), and `by` is a holder's name. ACQUIRE_WAITING asks the
     /// waiter not to try again for `quiet` microseconds.
     case held(remaining: Int64?, quiet: Int32 = 0, by: String? = nil)
     /// Like `held`, but the name has a queue that a plain lock may join.
     case heldByTickets(remaining: Int64?)
-    /// QUEUE 3: the ticket is not admitted.
+    /// The ticket is not admitted.
     indirect case queued(QueuePlace)
-    /// QUEUE -3.
     case queueIsFull
     /// What `readQueue` saw.
     indirect case queue(LockStatus.Queue)
@@ -73,11 +72,11 @@ package enum NodeReply: Sendable, Equatable {
     indirect case scanned(KeyScan)
     /// What `look` saw: nobody holds the name. Otherwise it answers `held`.
     case free
-    /// ACQUIRE -1: the node does not vote for another `remaining` ms.
+    /// The node does not vote for another `remaining` ms.
     case quarantined(remaining: Int64)
     /// The acquire was not sent, because the server process had to be checked first. Send it again in this many ms.
     case deferred(Int64)
-    /// ACQUIRE -2: the master is in another term than the request names.
+    /// The master is in another term than the request names.
     case otherTerm
     /// The sequence now continues after the requested token.
     case raised

@@ -5,7 +5,7 @@ struct NodeSetUp: Sendable {
     private let identity: NodeIdentity
     private let allowsEviction: Bool
     private let needsRunID: Bool
-    private let isGuarded: Bool
+    private let topology: GrantingScript.Topology
     private let isRestartAware: Bool
     private let refusesCluster: Bool
     private let takesLocks: Bool
@@ -18,14 +18,15 @@ struct NodeSetUp: Sendable {
 
     /// - Parameter facts: gets what the server says of itself.
     init(
-        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, isGuarded: Bool, isRestartAware: Bool,
+        _ identity: NodeIdentity, configuration: RedisLocks.Configuration, topology: GrantingScript.Topology,
+        isRestartAware: Bool,
         facts: FactsCell
     ) {
         self.identity = identity
         self.facts = facts
-        self.isGuarded = isGuarded
+        self.topology = topology
         self.isRestartAware = isRestartAware
-        refusesCluster = identity.isAlone && !isGuarded && configuration.failoverGuard == .automatic
+        refusesCluster = identity.isAlone && !topology.hasTerm && configuration.failoverGuard == .automatic
         takesLocks = configuration.takesLocks
         allowsEviction = configuration.unsafeAllowEviction
         needsRunID = !identity.isAlone || configuration.restartGuard == .on
@@ -33,8 +34,7 @@ struct NodeSetUp: Sendable {
 
     var preamble: RedisPreamble {
         guard takesLocks else { return RedisPreamble(commands: ServerFacts.commands) { verdict(on: $0) } }
-        var scripts: [RedisScript] = ExclusivePrimitive.scripts
-        if isGuarded { scripts.append(ExclusivePrimitive().guardedAcquire) }
+        var scripts: [RedisScript] = ExclusivePrimitive.scripts(for: topology)
         if isRestartAware { scripts.append(RedisRestartableServer.recordScript) }
         let loads: [RedisCommand] = scripts.map(\.loadCommand)
         return RedisPreamble(commands: ServerFacts.commands + probes + loads) { verdict(on: $0) }

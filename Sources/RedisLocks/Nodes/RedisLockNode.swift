@@ -20,7 +20,7 @@ final class RedisLockNode: MasterNode {
     let querier: RedisQuerier
     let sentinel: SentinelDiscovery?
     private let identity: NodeIdentity
-    private let isGuarded: Bool
+    let topology: GrantingScript.Topology
     private let isRestartAware: Bool
     let reactor: Reactor
     let fixedTimers: FixedTimers
@@ -43,6 +43,7 @@ final class RedisLockNode: MasterNode {
     private var wakeChannel: WakeChannel?
     private var isClosed = false
     private var acceptsClaims: Bool = true
+    private var hasTicketScripts: Bool = false
     var onChange: ((NodeChange) -> Void)?
 
     /// The shortest interval between reconnects in search of a new master, while writes are not confirmed.
@@ -54,7 +55,7 @@ final class RedisLockNode: MasterNode {
         keyspace: Keyspace, isGuarded: Bool, isRestartAware: Bool, reactor: Reactor
     ) throws(RedisError) {
         self.identity = identity
-        self.isGuarded = isGuarded
+        topology = GrantingScript.Topology(identity, configuration: configuration, isGuarded: isGuarded)
         self.isRestartAware = isRestartAware
         self.reactor = reactor
         fixedTimers = configuration.fixedTimers
@@ -72,7 +73,7 @@ final class RedisLockNode: MasterNode {
         connectionConfiguration = settings
         releasePatience = max(settings.stallBound, configuration.nodeTimeout ?? .zero)
         let preamble = NodeSetUp(
-            identity, configuration: configuration, isGuarded: isGuarded, isRestartAware: isRestartAware, facts: server
+            identity, configuration: configuration, topology: topology, isRestartAware: isRestartAware, facts: server
         ).preamble
         connection = try RedisConnection(
             url: identity.url, configuration: settings, reactor: reactor, preamble: preamble)
@@ -81,7 +82,7 @@ final class RedisLockNode: MasterNode {
         let watch = EvictionWatch(connection, label: label, fixedTimers: fixedTimers, reactor: reactor)
         evictionWatch = configuration.unsafeAllowEviction ? nil : watch
         watch.onRefusal = { [weak self] in self?.onEvent?(.evicts($0)) }
-        if configuration.batchesRequests { batcher = RequestBatcher(self, isGuarded: isGuarded) }
+        if configuration.batchesRequests { batcher = RequestBatcher(self) }
         connection.onHealthChange = { health in self.healthChanged(health) }
         sentinel?.onSwitch = { reason in
             self.connection.reconnect(because: reason)
@@ -159,10 +160,7 @@ final class RedisLockNode: MasterNode {
     private func acquire(
         _ request: AcquireRequest, lanesOf names: [LockName], deadline: Instant, _ completion: @escaping Completion
     ) {
-        var call = request.kind.primitive.acquire(request, lanesOf: names, on: server)
-        if let term = request.term {
-            call = call.wrapped(in: request.kind.primitive.guardedAcquire, adding: term.arguments)
-        }
+        let call = request.kind.primitive.acquire(request, lanesOf: names, on: server)
         run(
             call, deadline: deadline, trackedKeys: request.isTracked ? request.names.map(\.bytes) : [],
             decode: ScriptReply.acquire, completion)
@@ -174,7 +172,7 @@ final class RedisLockNode: MasterNode {
     ) {
         run(
             ExclusivePrimitive().acquire(request, claiming: claim, on: server), deadline: deadline,
-            trackedKeys: request.isTracked ? request.names.map(\.bytes) : [], decode: ScriptReply.acquireWaiting
+            trackedKeys: request.isTracked ? request.names.map(\.bytes) : [], decode: ScriptReply.acquire
         ) { [self] response, reading in
             guard let refusal = response.failure, refusal.effect == .permanent else {
                 return completion(response, reading)
@@ -190,6 +188,9 @@ final class RedisLockNode: MasterNode {
     }
 
     private func take(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
+        // A take that had to be sent again with its source could be overtaken by its own leave, and stay in the queue.
+        if !hasTicketScripts { load(TicketPrimitive.scripts(for: topology), deadline: deadline) }
+        hasTicketScripts = true
         var request = request
         request.kind.ticket?.channel = wakeChannel?.name ?? ""
         acquire(request, lanesOf: request.names, deadline: deadline) { [self] response, reading in
@@ -317,10 +318,13 @@ final class RedisLockNode: MasterNode {
         if connection.health == .ready { watch.commandsAreReady() }
     }
 
-    /// If this fails, the script is sent with its first call.
     private func loadWaitingScript() {
-        let load = ExclusivePrimitive.waitingScript(isGuarded: isGuarded).loadCommand
-        connection.submit(load, deadline: reactor.now + releasePatience) { _ in }
+        load([GrantingScript.acquireWaiting.script(for: topology)], deadline: reactor.now + releasePatience)
+    }
+
+    /// If this fails, a script is sent with its first call.
+    private func load(_ scripts: [RedisScript], deadline: Instant) {
+        for script in scripts { connection.submit(script.loadCommand, deadline: deadline) { _ in } }
     }
 
     private func openWakeChannel() {
@@ -351,6 +355,7 @@ final class RedisLockNode: MasterNode {
         if server.isKnown { isCluster = server.facts.isCluster }
         if health == .ready { watch?.commandsAreReady() } else { watch?.commandsAreGone() }
         guard health == .ready else {
+            hasTicketScripts = false
             evictionWatch?.stop()
             if let event = history.changed(to: health) { onEvent?(event) }
             return
@@ -362,7 +367,7 @@ final class RedisLockNode: MasterNode {
         readySince = reactor.now
         process = server.facts.process(at: readySince)
         let coversRestarts: Bool = isRestartAware && !server.facts.runID.isEmpty && isCluster != true
-        let caveats: [String] = server.facts.caveats(isGuarded: isGuarded || coversRestarts)
+        let caveats: [String] = server.facts.caveats(isGuarded: topology.hasTerm || coversRestarts)
         let limitations: [NodeEvent] = caveats.map(NodeEvent.caveat) + (acquires ? gaps.map(NodeEvent.gap) : [])
         for event in history.connected(to: connection.location, limitations: limitations) { onEvent?(event) }
     }

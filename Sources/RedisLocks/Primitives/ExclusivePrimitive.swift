@@ -2,55 +2,52 @@ import Hiredis
 
 /// The mutex: each name is a key whose value is the holder's owner value. The Lua files say what their arguments mean.
 struct ExclusivePrimitive: LockPrimitive {
-    private static let acquire = RedisScript(source: LockScripts.acquire)
     private static let extend = RedisScript(source: LockScripts.extend)
     private static let release = RedisScript(source: LockScripts.release)
     private static let reclaim: RedisScript = RedisScript(source: LockScripts.reclaim)
     private static let align = RedisScript(source: LockScripts.align)
-    private static let guardedAcquire = RedisScript(source: LockScripts.term + LockScripts.acquire)
-    private static let waiting: RedisScript = RedisScript(source: LockScripts.acquireWaiting)
-    private static let guardedWaiting: RedisScript = RedisScript(source: LockScripts.term + LockScripts.acquireWaiting)
-    private static let resume: RedisScript = RedisScript(source: LockScripts.resume)
-    private static let guardedResume: RedisScript = RedisScript(source: LockScripts.term + LockScripts.resume)
 
     /// Loaded on each new connection. Other scripts are sent when they are first needed.
-    static var scripts: [RedisScript] { [acquire, extend, release] }
-
-    /// Loaded when notifications begin, which is when waiters begin to use it.
-    static func waitingScript(isGuarded: Bool) -> RedisScript { isGuarded ? guardedWaiting : waiting }
-
-    var guardedAcquire: RedisScript { Self.guardedAcquire }
+    static func scripts(for topology: GrantingScript.Topology) -> [RedisScript] {
+        [GrantingScript.acquire.script(for: topology), extend, release]
+    }
 
     func acquire(_ request: AcquireRequest, lanesOf names: [LockName], on server: FactsCell) -> RedisScriptCall {
-        RedisScriptCall(Self.acquire, keys: request.names.count + 2) { command in
+        RedisScriptCall(request.script(.acquire), keys: request.names.count + 2) { command in
             let facts = server.facts
             for name in request.names { command.append(bytes: name.bytes) }
             request.appendTokenKeys(of: names, in: server.keyspace, on: facts, to: &command)
-            request.appendArguments(lanesOf: names, on: facts, to: &command)
+            request.appendLease(to: &command)
+            request.appendGuardsAndTokens(lanesOf: names, on: facts, to: &command)
         }
     }
 
     /// The same as `acquire`, for a waiter that lets older waiters go first.
     func acquire(_ request: AcquireRequest, claiming claim: WaiterClaim, on server: FactsCell) -> RedisScriptCall {
-        let call = RedisScriptCall(Self.waiting, keys: request.names.count * (claim.isListed ? 3 : 2) + 2) { command in
+        let keyCount: Int = request.names.count * (claim.isListed ? 3 : 2) + 2
+        return RedisScriptCall(request.script(.acquireWaiting), keys: keyCount) { command in
             let facts = server.facts
             for name in request.names { command.append(bytes: name.bytes) }
             request.appendTokenKeys(of: request.names, in: server.keyspace, on: facts, to: &command)
             for name in request.names { command.append(Keyspace.claimKey(of: name)) }
             for name in request.names where claim.isListed { command.append(Keyspace.waitersKey(of: name)) }
-            request.appendArguments(lanesOf: request.names, on: facts, to: &command)
-            for number in [claim.client, claim.age, claim.grace, claim.budget, claim.isListed ? 1 : 0] {
-                command.append(number)
-            }
+            request.appendLease(to: &command)
+            for number in [claim.client, claim.age, claim.grace, claim.budget] { command.append(number) }
+            command.append(flag: claim.isListed)
+            request.appendGuardsAndTokens(lanesOf: request.names, on: facts, to: &command)
         }
-        return request.term.map { call.wrapped(in: Self.guardedWaiting, adding: $0.arguments) } ?? call
     }
 
     /// The same as `acquire`, but it takes the name only from a detached lease.
     func acquire(_ request: AcquireRequest, resuming handle: LockHandle, on server: FactsCell) -> RedisScriptCall {
-        let call = acquire(request, lanesOf: request.names, on: server).wrapped(
-            in: Self.resume, adding: [handle.secret])
-        return request.term.map { call.wrapped(in: Self.guardedResume, adding: $0.arguments) } ?? call
+        RedisScriptCall(request.script(.resume), keys: 3) { command in
+            let facts = server.facts
+            command.append(bytes: request.names[0].bytes)
+            request.appendTokenKeys(of: request.names, in: server.keyspace, on: facts, to: &command)
+            request.appendLease(to: &command)
+            command.append(handle.secret)
+            request.appendGuardsAndTokens(lanesOf: request.names, on: facts, to: &command)
+        }
     }
 
     func extend(_ names: [LockName], owner: OwnerID, ttl: Int64) -> RedisScriptCall {
@@ -90,30 +87,5 @@ struct ExclusivePrimitive: LockPrimitive {
             for name in names { command.append(bytes: name.bytes) }
             command.append(bytes: value)
         }
-    }
-}
-
-/// Encodes the keys and arguments of ACQUIRE, which QUEUE also uses to issue a ticket's token.
-extension AcquireRequest {
-    func appendTokenKeys(
-        of names: [LockName], in keyspace: Keyspace, on facts: ServerFacts, to command: inout RedisCommand
-    ) {
-        let tokens: String =
-            top > 0 ? keyspace.lanesKey : keyspace.sequenceKey(of: names[0], isCluster: facts.isCluster)
-        command.append(tokens)
-        if restartRule.usesBootRecord { return command.append(keyspace.bootKey) }
-        // Without the guard the script does not read the boot record, but a Redis Cluster wants a key of the same slot.
-        command.append(names[0].isPrefixed ? tokens : Keyspace.fenceKey(of: names[0]))
-    }
-
-    func appendArguments(lanesOf names: [LockName], on facts: ServerFacts, to command: inout RedisCommand) {
-        command.append(bytes: owner.bytes)
-        let rule: RestartRule = restartRule(forProcess: facts.processHash)
-        for number in [top, ttl, block, rule.argument] { command.append(number) }
-        command.append(facts.runID)
-        command.append(isDurable ? "1" : "0")
-        guard top > 0 else { return command.append(facts.isCluster ? Keyspace.sequenceExpiry : 0) }
-        for name in names { command.append(name.lane) }
-        if names.isEmpty { command.append("0") }
     }
 }

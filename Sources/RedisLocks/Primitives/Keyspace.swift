@@ -143,10 +143,10 @@ package final class Keyspace: Sendable, Equatable {
         return Int(hash % UInt32(lanes))
     }
 
-    /// The sorted-set member for the name's lane in one server process. This assumes that all clients have the restart
-    /// guard on, or all have it off: see ACQUIRE.
-    static func laneMember(of name: LockName, runID: String, isGuarded: Bool) -> String {
-        "\(runID.dropFirst(isGuarded ? 0 : 16).prefix(16)):\(name.lane)"
+    /// What precedes a lane's number in its sorted-set member, for one server process. `Scripts/Parts/lanes.lua` says
+    /// why it depends on the restart guard.
+    static func lanePrefix(runID: String, isGuarded: Bool) -> String {
+        String(decoding: runID.utf8.dropFirst(isGuarded ? 0 : 16).prefix(16), as: UTF8.self) + ":"
     }
 
     /// The id of a sequence's entry that stands for a token.

@@ -4,9 +4,6 @@ import Hiredis
 ///
 /// All kinds answer in the shapes that ``ScriptReply`` reads, so that voting, renewal and loss are the same for them.
 protocol LockPrimitive: Sendable {
-    /// The script of ``acquire(_:lanesOf:on:)``, prefixed with the failover guard's TERM check.
-    var guardedAcquire: RedisScript { get }
-
     /// - Parameters:
     ///   - names: the names in whose lanes the request's tokens are proposed.
     ///   - server: is read each time the call is sent. An old run_id, which the boot record may still have, would let a restarted

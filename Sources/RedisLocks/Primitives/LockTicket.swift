@@ -1,4 +1,4 @@
-/// A place in the queue of a name, as one attempt asks for it. `Scripts/queue.lua` has the rule of admission.
+/// A place in the queue of a name, as one attempt asks for it. `Scripts/Parts/admission.lua` has the rules.
 package struct LockTicket: Sendable, Hashable {
     package enum Role: String, Sendable {
         /// A plain lock that has joined an existing queue.

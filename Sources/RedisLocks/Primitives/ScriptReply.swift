@@ -2,39 +2,36 @@ import Hiredis
 
 /// Decodes the scripts' replies. Each function returns `nil` for a reply that our scripts never give.
 enum ScriptReply {
+    /// The replies of all granting scripts, which `Scripts/Parts/replies.lua` lists.
     static func acquire(_ value: RedisValue) -> NodeReply? {
-        guard let elements = value.array, elements.count == 4, case .integer(let status) = elements[0],
-            case .integer(let milliseconds) = elements[2]
-        else { return place(value).map(NodeReply.queued) }
-        switch status {
-        case 1: return top(elements[1]).map { .granted(top: $0) }
-        case 2: return top(elements[1]).map { .passed(top: $0) }
-        case 0 where elements[1].string == "queue":
-            return .heldByTickets(remaining: milliseconds < 0 ? nil : milliseconds)
-        case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds, by: holderName(elements[1]))
-        case -1: return .quarantined(remaining: max(milliseconds, 0))
-        case -2: return .otherTerm
-        case -3: return .queueIsFull
+        guard let fields = value.array, fields.count >= 2 else { return nil }
+        let number: Int64? = fields[1].integer
+        switch (fields[0].string, fields.count) {
+        case ("granted", 3): return top(fields[1]).map { .granted(top: $0) }
+        case ("passed", 3): return top(fields[1]).map { .passed(top: $0) }
+        case ("held", 4): return number.map { .held(remaining: known($0), by: holderName(fields[2])) }
+        case ("held", 5):
+            guard let number, let quiet = fields[3].integer, (0...1_000_000).contains(quiet) else { return nil }
+            return .held(remaining: known(number), quiet: Int32(quiet), by: holderName(fields[2]))
+        case ("held_by_tickets", 3): return number.map { .heldByTickets(remaining: known($0)) }
+        case ("paused", 3): return number.map { .quarantined(remaining: max($0, 0)) }
+        case ("other_term", 2): return .otherTerm
+        case ("queue_is_full", 2): return .queueIsFull
+        case ("queued", 8): return place(fields).map(NodeReply.queued)
         default: return nil
         }
     }
 
-    static func acquireWaiting(_ value: RedisValue) -> NodeReply? {
-        guard var elements = value.array, elements.count == 5 else { return acquire(value) }
-        guard let quiet = elements.remove(at: 3).integer, (0...1_000_000).contains(quiet) else { return nil }
-        let reply = acquire(.array(elements))
-        guard case .held(let remaining, _, let holder) = reply else { return reply }
-        return .held(remaining: remaining, quiet: Int32(quiet), by: holder)
-    }
+    private static func known(_ wait: Int64) -> Int64? { wait < 0 ? nil : wait }
 
-    private static func place(_ value: RedisValue) -> QueuePlace? {
-        guard let fields = value.array?.compactMap(\.integer), fields.count == 7, fields[0] == 3,
-            plausibleTimes.contains(fields[1]), fields[2] >= 0, (1..<LockTicket.sharedLimit).contains(fields[3])
+    private static func place(_ fields: [RedisValue]) -> QueuePlace? {
+        guard let number = fields[1].integer, plausibleTimes.contains(number),
+            let nextExpiry = fields[2].integer, nextExpiry >= 0,
+            let position = fields[3].integer, (1..<LockTicket.sharedLimit).contains(position)
         else { return nil }
         return QueuePlace(
-            number: fields[1], position: Int(fields[3]), nextExpiry: min(fields[2], 86_400_000),
-            isShutOut: fields[4] == 1,
-            isAnnounced: fields[5] == 1, holderName: value.array.flatMap { holderName($0[6]) })
+            number: number, position: Int(position), nextExpiry: min(nextExpiry, 86_400_000),
+            isShutOut: fields[4].integer == 1, isAnnounced: fields[5].integer == 1, holderName: holderName(fields[6]))
     }
 
     private static func holderName(_ value: RedisValue) -> String? {
@@ -172,11 +169,9 @@ enum ScriptReply {
             since: isKnown ? since : nil, now: time / 1000)
     }
 
-    /// A fencing token: a positive number below 2^53, as the script prints it.
+    /// A fencing token, which is a positive number below 2^53.
     private static func top(_ value: RedisValue) -> Int64? {
-        guard case .bulk = value, let number = value.integer, number > 0, number < 9_007_199_254_740_992 else {
-            return nil
-        }
+        guard let number = value.integer, number > 0, number < 9_007_199_254_740_992 else { return nil }
         return number
     }
 }

@@ -2,63 +2,64 @@ import Hiredis
 
 /// Fair, shared and counted leases, and leaders: tickets in the queue of one name.
 struct TicketPrimitive: LockPrimitive {
-    private static let queue = RedisScript(source: LockScripts.queue)
-    private static let guardedQueue = RedisScript(source: LockScripts.term + LockScripts.queue)
+    private static let renew: RedisScript = RedisScript(source: LockScripts.ticketRenew)
+    private static let leave: RedisScript = RedisScript(source: LockScripts.ticketLeave)
+    private static let yield: RedisScript = RedisScript(source: LockScripts.ticketYield)
+    private static let reclaim: RedisScript = RedisScript(source: LockScripts.ticketReclaim)
     private static let readQueue = RedisScript(source: LockScripts.readQueue)
 
     let ticket: LockTicket
 
-    var guardedAcquire: RedisScript { Self.guardedQueue }
+    /// Loaded ahead of a connection's first ticket.
+    static func scripts(for topology: GrantingScript.Topology) -> [RedisScript] {
+        [GrantingScript.ticketTake.script(for: topology), renew, leave, yield]
+    }
 
     func acquire(_ request: AcquireRequest, lanesOf names: [LockName], on server: FactsCell) -> RedisScriptCall {
-        RedisScriptCall(Self.queue, keys: 6) { command in
+        RedisScriptCall(request.script(.ticketTake), keys: 6) { command in
             let facts = server.facts
             for key in Keyspace.queueKeys(of: names[0]) { command.append(key) }
             request.appendTokenKeys(of: names, in: server.keyspace, on: facts, to: &command)
-            append(ticket.mayWait ? "take" : "try", request.owner, ttl: request.ttl, to: &command)
-            appendTicket(to: &command)
-            request.appendArguments(lanesOf: names, on: facts, to: &command)
+            appendTicket(of: request.owner, ttl: request.ttl, to: &command)
+            command.append(flag: ticket.mayWait)
+            command.append(flag: request.outlastsPause)
+            request.appendGuardsAndTokens(lanesOf: names, on: facts, to: &command)
         }
     }
 
     func extend(_ names: [LockName], owner: OwnerID, ttl: Int64) -> RedisScriptCall {
-        call("renew", names[0], owner, ttl: ttl)
+        call(Self.renew, names[0], owner, ttl: ttl)
     }
 
     func reclaim(_ request: ReclaimRequest, in keyspace: Keyspace) -> RedisScriptCall {
-        RedisScriptCall(Self.queue, keys: 5) { command in
+        RedisScriptCall(Self.reclaim, keys: 5) { command in
             for key in Keyspace.queueKeys(of: request.names[0]) + [keyspace.bootKey] { command.append(key) }
-            append("reclaim", request.owner, ttl: request.ttl, to: &command)
-            appendTicket(to: &command)
-            command.append(request.token)
+            appendTicket(of: request.owner, ttl: request.ttl, to: &command)
             command.append(request.process)
+            command.append(request.token)
         }
     }
 
     func release(_ names: [LockName], owner: OwnerID) -> RedisScriptCall {
-        call(ticket.yields ? "yield" : "leave", names[0], owner, ttl: 0)
+        call(ticket.yields ? Self.yield : Self.leave, names[0], owner, ttl: nil)
     }
 
     static func read(_ name: LockName) -> RedisScriptCall {
         RedisScriptCall(readQueue, keys: Keyspace.queueKeys(of: name), arguments: [])
     }
 
-    private func call(_ operation: String, _ name: LockName, _ owner: OwnerID, ttl: Int64) -> RedisScriptCall {
-        RedisScriptCall(Self.queue, keys: 4) { command in
+    private func call(_ script: RedisScript, _ name: LockName, _ owner: OwnerID, ttl: Int64?) -> RedisScriptCall {
+        RedisScriptCall(script, keys: 4) { command in
             for key in Keyspace.queueKeys(of: name) { command.append(key) }
-            append(operation, owner, ttl: ttl, to: &command)
+            command.append(bytes: owner.bytes)
+            command.append(ticket.attempt)
+            if let ttl { command.append(ttl) }
         }
     }
 
-    private func appendTicket(to command: inout RedisCommand) {
-        for number in [ticket.weight, ticket.limit, ticket.number] { command.append(number) }
-        for text in [ticket.channel, ticket.role.rawValue, ticket.metadata] { command.append(text) }
-    }
-
-    private func append(_ operation: String, _ owner: OwnerID, ttl: Int64, to command: inout RedisCommand) {
-        command.append(operation)
+    private func appendTicket(of owner: OwnerID, ttl: Int64, to command: inout RedisCommand) {
         command.append(bytes: owner.bytes)
-        command.append(ticket.attempt)
-        command.append(ttl)
+        for number in [ttl, ticket.attempt, ticket.weight, ticket.limit, ticket.number] { command.append(number) }
+        for text in [ticket.channel, ticket.role.rawValue, ticket.metadata] { command.append(text) }
     }
 }

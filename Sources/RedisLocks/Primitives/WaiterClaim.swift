@@ -1,4 +1,4 @@
-/// What an attempt tells the nodes of its waiter, so that the oldest waiter gets a name next. `Scripts/acquire_waiting.lua` has the rules.
+/// What an attempt tells the nodes of its waiter, so that the oldest waiter gets a name next. `Scripts/Parts/claims.lua` has the rules.
 ///
 /// This is a class so that it adds little to the size of requests without a claim.
 package final class WaiterClaim: Sendable, Equatable {

@@ -46,7 +46,7 @@ package struct BootRecord: Sendable, Equatable {
     var opens: Int64 = 0
     var lifetimes: LeaseLifetimes = LeaseLifetimes()
 
-    /// An end that is further away than any pause is long belongs to another clock. `acquire.lua` has the same limit.
+    /// An end that is further away than any pause is long belongs to another clock. `restart_guard.lua` has the same limit.
     package static let farthestPauseEnd: Int64 = 65_000
 
     func remainingPause(at now: Int64) -> Int64? {

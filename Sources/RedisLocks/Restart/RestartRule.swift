@@ -10,26 +10,25 @@ package enum RestartRule: Sendable, Equatable {
     /// The request has reached a server process that the client has not checked, and gets a brief pause.
     case uncheckedProcess
 
+    private static let shortestPause: Int64 = 2
+
     /// - Parameter quarantine: `nil` if the nodes have none.
     package init(quarantine: Duration?) {
         self = quarantine.map { .quarantine($0.milliseconds) } ?? .off
     }
 
-    /// The rule as `acquire.lua` takes it.
-    package var argument: Int64 {
+    /// The quarantine's length, or 0 without one.
+    package var quarantine: Int64 { if case .quarantine(let length) = self { length } else { 0 } }
+
+    /// The rest of the pause, or `nil` if the boot record decides.
+    package var knownPause: Int64? {
         switch self {
+        case .quarantine, .recordedPause: nil
         case .off: 0
-        case .quarantine(let length): length
-        case .recordedPause: -1
-        case .ownPause(let rest): -max(rest, 2)
-        case .uncheckedProcess: -2
+        case .ownPause(let rest): max(rest, Self.shortestPause)
+        case .uncheckedProcess: Self.shortestPause
         }
     }
 
-    var usesBootRecord: Bool {
-        switch self {
-        case .quarantine, .recordedPause: true
-        case .off, .ownPause, .uncheckedProcess: false
-        }
-    }
+    var usesBootRecord: Bool { knownPause == nil }
 }

@@ -1,7 +1,7 @@
 import Hiredis
 import RedisLocks
 
-/// Executes the lock engine's requests synchronously, and decodes their replies.
+/// Executes the lock engine's requests synchronously.
 extension InMemoryRedis {
     /// Executes one request, and returns the response that a production node would decode from a real server's reply.
     ///
@@ -21,18 +21,18 @@ extension InMemoryRedis {
     {
         switch request {
         case .acquire(let arguments):
-            switch (arguments.kind, arguments.claim) {
-            case (.exclusive, _) where arguments.handle != nil: decode(try resume(arguments, at: now), Self.acquired)
-            case (.exclusive, nil): decode(acquire(arguments, runID: runID, at: now), Self.acquired)
-            case (.exclusive, let claim?): try WaitingScript(arguments, claim, at: now).run(on: &self)
-            case (.ticket(let ticket), _): try take(ticket, arguments, at: now)
-            }
+            .reply(try grant(arguments, at: now))
         case .extend(let names, let owner, let ttl, .ticket(let ticket)):
-            .reply(try QueueScript(names[0], owner, ticket, on: self, at: now).renew(ttl: ttl, on: &self))
+            .reply(try ticketRenew(names[0], owner: owner, attempt: ticket.attempt, ttl: ttl, at: now))
+        case .release(let names, let owner, .ticket(let ticket)) where ticket.yields:
+            .reply(try ticketYield(names[0], owner: owner, attempt: ticket.attempt, at: now))
         case .release(let names, let owner, .ticket(let ticket)):
-            .reply(try QueueScript(names[0], owner, ticket, on: self, at: now).release(on: &self))
+            .reply(try ticketLeave(names[0], owner: owner, attempt: ticket.attempt, at: now))
         case .reclaim(let request):
-            .reply(try reclaim(request, at: now) ? .extended : .notOurs)
+            switch request.kind {
+            case .exclusive: .reply(try reclaim(request, at: now))
+            case .ticket(let ticket): .reply(try ticketReclaim(ticket, request, at: now))
+            }
         case .readQueue(let name, _):
             .reply(
                 .queue(
@@ -57,13 +57,13 @@ extension InMemoryRedis {
         case .scan(let prefix):
             .reply(.scanned(scan(for: prefix, at: now)))
         case .propose(let arguments, let names):
-            decode(acquire(arguments, lanesOf: names, runID: runID, at: now), Self.acquired)
+            .reply(try acquire(arguments, lanesOf: names, at: now))
         case .extend(let names, let owner, let ttl, .exclusive):
-            decode(extend(names: names, owner: owner, ttl: ttl, at: now), Self.extended)
+            .reply(try extend(names, owner: owner, ttl: ttl, at: now))
         case .raise(_, let top):
-            decode(raiseSequence(to: top, at: now)) { _ in .raised }
+            .reply(try raise(to: top, at: now))
         case .release(let names, let owner, .exclusive):
-            decode(release(names: names, owner: owner, at: now)) { $0.first?.integer.map(NodeReply.released) }
+            .reply(try release(names, owner: owner, at: now))
         case .inspect(let name, let tokens):
             .reply(inspect(name, isLone: tokens == .sequence, isDurable: isDurable, at: now))
         case .look(let name):
@@ -85,21 +85,16 @@ extension InMemoryRedis {
         }
     }
 
-    private mutating func take(_ ticket: LockTicket, _ request: AcquireRequest, at now: WallTime) throws(ScriptError)
-        -> NodeResponse
-    {
-        let rest = (request.term?.pauseEnd ?? 0) - now.milliseconds
-        if let pause = try rest > 0 ? rest : quarantine(request, runID: runID, at: now) {
-            if ticket.mayWait, request.top == 0 {
-                try QueueScript(request.names[0], request.owner, ticket, on: self, at: now).keep(request, on: &self)
-            }
-            return .reply(.quarantined(remaining: pause))
-        }
-        var nameless = request
-        nameless.names = []
-        return try QueueScript(request.names[0], request.owner, ticket, on: self, at: now).take(request, on: &self) {
-            $0.execute(.propose(nameless, for: request.names), at: now)
-        }
+    private mutating func grant(_ request: AcquireRequest, at now: WallTime) throws(ScriptError) -> NodeReply {
+        if let ticket = request.kind.ticket { return try ticketTake(ticket, request, at: now) }
+        if let handle = request.handle { return try resume(request, handle, at: now) }
+        if let claim = request.claim { return try acquireWaiting(request, claim, at: now) }
+        return try acquire(request, lanesOf: request.names, at: now)
+    }
+
+    private mutating func raise(to top: Int64, at now: WallTime) throws(ScriptError) -> NodeReply {
+        if raiseSequence(to: top, at: now) { return .raised }
+        throw ScriptError("ERR The ID specified in XADD is equal or smaller than the target stream top item")
     }
 
     /// ALIGN, with one sequence for all names.
@@ -116,7 +111,6 @@ extension InMemoryRedis {
 
     private mutating func initialize(isForced: Bool, at now: WallTime) -> NodeReply {
         if let key = tokensKey(at: now), !isForced { return .holdsTokens(key) }
-        let bootKey: [UInt8] = Array(keyspace.bootKey.utf8)
         let fields: [[UInt8]: [UInt8]] = [Boot.process: runID, Boot.since: Array("0".utf8)]
         set(bootKey, to: Entry(.hash(fields.merging((try? hash(bootKey, at: now)) ?? [:]) { new, _ in new })))
         return .initialized
@@ -147,56 +141,5 @@ extension InMemoryRedis {
         let remaining = remaining(name.bytes, at: now)
         guard remaining != -2 else { return .free }
         return .held(remaining: remaining >= 0 ? remaining : nil)
-    }
-
-    private func decode(_ reply: Reply, _ convert: ([Reply]) -> NodeReply?) -> NodeResponse {
-        let elements: [Reply]
-        switch reply {
-        case .error(let line): return .failure(NodeFailure(RedisServerError(line)))
-        case .array(let array): elements = array
-        case .integer, .text: elements = [reply]
-        }
-        // The conversion fails only if another program has set the token sequence beyond 2^53.
-        guard let converted = convert(elements) else {
-            return .failure(NodeFailure(.ambiguous, .refused("sent an unexpected reply")))
-        }
-        return .reply(converted)
-    }
-
-    private static func acquired(_ reply: [Reply]) -> NodeReply? {
-        guard reply.count == 4, let milliseconds = reply[2].integer else { return nil }
-        switch reply[0].integer {
-        case 1: return reply[1].token.map(NodeReply.granted)
-        case 2: return reply[1].token.map(NodeReply.passed)
-        case 0 where reply[1] == .text("queue"): return .heldByTickets(remaining: milliseconds < 0 ? nil : milliseconds)
-        case 0: return .held(remaining: milliseconds < 0 ? nil : milliseconds, by: reply[1].holderName)
-        case -1: return .quarantined(remaining: milliseconds)
-        default: return nil
-        }
-    }
-
-    private static func extended(_ reply: [Reply]) -> NodeReply? {
-        switch reply.first?.integer {
-        case 1: .extended
-        case 0: .notOurs
-        default: nil
-        }
-    }
-}
-
-extension InMemoryRedis.Reply {
-    fileprivate var integer: Int64? {
-        if case .integer(let value) = self { value } else { nil }
-    }
-
-    fileprivate var holderName: String? {
-        if case .text(let suffix) = self { HolderName.read(from: suffix) } else { nil }
-    }
-
-    fileprivate var token: Int64? {
-        guard case .text(let digits) = self, let number = Int64(String(decoding: digits, as: UTF8.self)) else {
-            return nil
-        }
-        return number > 0 && number < 9_007_199_254_740_992 ? number : nil
     }
 }

@@ -31,49 +31,6 @@ extension InMemoryRedis {
         }
     }
 
-    /// RECLAIM WINDOW.
-    private func mayReclaim(from process: String, at now: WallTime) throws(ScriptError) -> Bool {
-        let window: String = try bootField(Boot.reclaim, at: now)
-        guard window.hasPrefix("\(process) "), let end = Int64(window.dropFirst(process.count + 1)) else {
-            return false
-        }
-        return now.milliseconds < min(end, Int64(try bootField(Boot.pauseEnd, at: now)) ?? 0)
-    }
-
-    /// RECLAIM, or that operation of QUEUE.
-    mutating func reclaim(_ request: ReclaimRequest, at now: WallTime) throws(ScriptError) -> Bool {
-        guard try mayReclaim(from: request.process, at: now) else { return false }
-        if let ticket = request.kind.ticket {
-            return try QueueScript(request.names[0], request.owner, ticket, on: self, at: now).reclaim(
-                request, on: &self)
-        }
-        for name in request.names where try hasOtherHolder(name, than: request.owner, at: now) { return false }
-        guard request.ttl > 0 else {
-            _ = release(names: request.names, owner: request.owner, at: now)
-            return true
-        }
-        for name in request.names { set(name.bytes, request.owner.bytes, expiringIn: request.ttl, at: now) }
-        return true
-    }
-
-    private func hasOtherHolder(_ name: LockName, than owner: OwnerID, at now: WallTime) throws(ScriptError) -> Bool {
-        guard let holder = try get(name.bytes, at: now), holder != owner.bytes else { return false }
-        guard let queue = queue(of: name, at: now), queue.gate == holder else { return true }
-        return queue.admitted.contains { $0.token != nil }
-    }
-
-    /// The part of ACQUIRE for a pause. Returns the rest of it in ms.
-    func pause(_ rule: RestartRule, at now: WallTime) throws(ScriptError) -> Int64? {
-        let left: Int64 =
-            rule == .recordedPause
-            ? (Int64(try bootField(Boot.pauseEnd, at: now)) ?? 0) - now.milliseconds : -rule.argument
-        return (1...BootRecord.farthestPauseEnd).contains(left) ? left : nil
-    }
-
-    private func bootField(_ field: [UInt8], at now: WallTime) throws(ScriptError) -> String {
-        String(decoding: try hash(Array(keyspace.bootKey.utf8), at: now)[field] ?? [], as: UTF8.self)
-    }
-
     /// RESTORE JOB.
     package mutating func restore(_ job: RememberedJob, at now: WallTime) {
         let runKey: [UInt8] = Array(Keyspace.occurrenceKey(of: job.name).utf8)

@@ -33,21 +33,12 @@ package struct InMemoryRedis: Sendable, Equatable {
         package let owner: OwnerID
     }
 
-    /// A reply of the wire protocol, without its framing.
-    package indirect enum Reply: Sendable, Equatable {
-        case integer(Int64)
-        case text([UInt8])
-        case array([Reply])
-        /// The whole line, without the dash; its first word is the code.
-        case error(String)
-
-        package static func text(_ text: String) -> Reply { .text(Array(text.utf8)) }
-    }
-
     /// 40 hexadecimal digits that change with every start of the process.
     package var runID: [UInt8]
     /// `master_replid2` of a server that was promoted.
     package var promotion: String = ""
+    /// `master_replid`, which the failover guard checks.
+    package var term: String = ""
     /// When the process started, by its own wall clock. INFO counts the uptime from this time.
     package var started = WallTime(microseconds: 0)
     /// The channels that have a subscriber.
@@ -135,6 +126,7 @@ package struct ScriptError: Error {
     }
 
     static let wrongType = ScriptError("WRONGTYPE Operation against a key holding the wrong kind of value")
+    static let exhausted: ScriptError = ScriptError("EXHAUSTED fencing tokens")
 }
 
 extension InMemoryRedis {

@@ -5,9 +5,8 @@ import TestSupport
 /// Support for single nodes, whose tokens come from a stream that reads the server's clock itself.
 extension ConformanceRun {
     /// Sets the model's clock so that the model issues the same token as the server did, if that is possible.
-    func setTime(fromSequence reply: InMemoryRedis.Reply, block: Int64) {
-        guard case .array(let elements) = reply, elements.first == .integer(1), case .text(let digits) = elements[1],
-            let top = Int64(digits.text),
+    func setTime(fromSequence reply: NodeResponse, block: Int64) {
+        guard case .reply(.granted(let top)) = reply,
             case .stream(let last)? = model.entry(Array(Keyspace.unprefixed.sequenceKey.utf8), at: now)?.value
         else { return }
         // A token is the first of its millisecond if the clock has advanced, or if the previous millisecond's tokens

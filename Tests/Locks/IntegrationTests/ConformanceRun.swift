@@ -1,6 +1,8 @@
-import RedisLocks
+import Hiredis
 import RedisLocksTesting
 import TestSupport
+
+@testable import RedisLocks
 
 /// Runs every step on a real server with the real scripts and on the in-memory model, and looks for differences.
 ///
@@ -14,16 +16,10 @@ final class ConformanceRun {
     let server: RedisTestServer
     var model = InMemoryRedis(runID: Array(ConformanceGenerator.runIDs[0].utf8))
     var now: WallTime
-    private let scripts: Scripts
+    private let dumpDigest: String
+    private var loaded: Set<RedisScript> = []
     /// Counts each kind of reply, because a kind that never occurred has not been compared.
     private(set) var seen: [String: Int] = [:]
-
-    private struct Scripts {
-        let acquire: String
-        let extend: String
-        let release: String
-        let dump: String
-    }
 
     /// Lists every key with its type, its expiry and its value. The fields of a hash come as a nested list.
     private static let dump = """
@@ -53,10 +49,7 @@ final class ConformanceRun {
 
     init(server: RedisTestServer) throws {
         self.server = server
-        func load(_ source: String) throws -> String { try server.command("SCRIPT", "LOAD", source) }
-        scripts = Scripts(
-            acquire: try load(LockScripts.acquire), extend: try load(LockScripts.extend),
-            release: try load(LockScripts.release), dump: try load(Self.dump))
+        dumpDigest = try server.command("SCRIPT", "LOAD", Self.dump)
         now = try Self.time(of: server)
     }
 
@@ -78,10 +71,9 @@ final class ConformanceRun {
                 let process = bootField("rid")
                 let reply = try take(step)
                 if let reply { remark(step, reply, process: process) }
-                if case .array(let elements)? = reply, case .acquire = step, elements.count == 4,
-                    case .text(let digits) = elements[1], let top = Int64(String(decoding: digits, as: UTF8.self))
-                {
-                    generator.answered(top: top)
+                switch reply {
+                case .reply(.granted(let top)), .reply(.passed(let top)): generator.answered(top: top)
+                default: break
                 }
                 try compareKeys()
             } catch let difference as Difference {
@@ -92,7 +84,7 @@ final class ConformanceRun {
     }
 
     /// Counts the special cases that a compared step has covered.
-    private func remark(_ step: ConformanceStep, _ reply: InMemoryRedis.Reply, process: String?) {
+    private func remark(_ step: ConformanceStep, _ reply: NodeResponse, process: String?) {
         func note(_ remark: String) { seen["\(remark) \(reply.kind)", default: 0] += 1 }
         switch step {
         case .acquire(let request, let runID):
@@ -109,27 +101,19 @@ final class ConformanceRun {
         }
     }
 
-    private func take(_ step: ConformanceStep) throws -> InMemoryRedis.Reply? {
+    private func take(_ step: ConformanceStep) throws -> NodeResponse? {
+        let scripts = ExclusivePrimitive()
         switch step {
         case .acquire(let request, let runID):
-            let tokens = request.top > 0 ? Keyspace.unprefixed.lanesKey : Keyspace.unprefixed.sequenceKey
-            return try both(
-                "acquire", scripts.acquire, keys: request.names.map(\.string) + [tokens, Keyspace.unprefixed.bootKey],
-                [
-                    request.owner.text, "\(request.top)", "\(request.ttl)", "\(request.block)",
-                    "\(request.restartRule.argument)",
-                    runID,
-                    request.isDurable ? "1" : "0",
-                ] + (request.top > 0 ? request.names.map { "\($0.lane)" } : ["0"])
-            ) { $0.acquire(request, runID: Array(runID.utf8), at: $1) }
+            model.runID = Array(runID.utf8)
+            let call = scripts.acquire(request, lanesOf: request.names, on: FactsCell(runID: runID))
+            return try both("acquire", .acquire(request), call, ScriptReply.acquire)
         case .extend(let names, let owner, let ttl):
-            return try both("extend", scripts.extend, keys: names.map(\.string), [owner.text, "\(ttl)"]) {
-                $0.extend(names: names, owner: owner, ttl: ttl, at: $1)
-            }
+            let call = scripts.extend(names, owner: owner, ttl: ttl)
+            return try both("extend", .extend(names: names, owner: owner, ttl: ttl), call, ScriptReply.extend)
         case .release(let names, let owner):
-            return try both("release", scripts.release, keys: names.map(\.string), [owner.text]) {
-                $0.release(names: names, owner: owner, at: $1)
-            }
+            let call = scripts.release(names, owner: owner)
+            return try both("release", .release(names: names, owner: owner), call, ScriptReply.release)
         case .delete(let key):
             try server.command("DEL", key)
             model.delete(Array(key.utf8), at: now)
@@ -164,13 +148,15 @@ final class ConformanceRun {
     // MARK: Comparing
 
     private func both(
-        _ name: String, _ script: String, keys: [String], _ arguments: [String],
-        _ body: (inout InMemoryRedis, WallTime) -> InMemoryRedis.Reply
-    ) throws -> InMemoryRedis.Reply {
-        let real = InMemoryRedis.Reply(try server.send(["EVALSHA", script, "\(keys.count)"] + keys + arguments))
-        try setTime(from: real)
-        if name == "acquire", arguments[1] == "0" { setTime(fromSequence: real, block: Int64(arguments[3]) ?? 1) }
-        let ours = body(&model, now)
+        _ name: String, _ request: NodeRequest, _ call: RedisScriptCall, _ decode: (RedisValue) -> NodeReply?
+    ) throws -> NodeResponse {
+        if loaded.insert(call.script).inserted { try server.command("SCRIPT", "LOAD", call.script.source) }
+        let value = RedisValue(try server.send(call.words))
+        guard let real = value.serverError.map({ .failure(NodeFailure($0)) }) ?? decode(value).map(NodeResponse.reply)
+        else { throw Difference(description: "\(value) is not understood") }
+        try setTime(from: value)
+        if case .acquire(let request) = request, request.top == 0 { setTime(fromSequence: real, block: request.block) }
+        let ours = model.execute(request, at: now)
         seen["\(name) \(real.kind)", default: 0] += 1
         guard real.isSame(as: ours, tolerance: Self.tolerance) else {
             throw Difference(description: "the server replies \(real), the model \(ours)")
@@ -180,8 +166,8 @@ final class ConformanceRun {
 
     /// Adopts the server's time of this step. The time is in the reply, or in the boot record if an ACQUIRE failed
     /// after writing that record.
-    private func setTime(from reply: InMemoryRedis.Reply) throws {
-        if case .array(let elements) = reply, case .integer(let microseconds)? = elements.last {
+    private func setTime(from reply: RedisValue) throws {
+        if let microseconds = ScriptReply.serverTime(reply) {
             now = WallTime(microseconds: microseconds)
         } else if case .error = reply,
             case .text(let text) = try server.send(["HGET", Keyspace.unprefixed.bootKey, "since"]),
@@ -218,7 +204,7 @@ final class ConformanceRun {
     }
 
     private func realKeys() throws -> [[UInt8]: InMemoryRedis.Entry] {
-        guard case .array(let rows) = try server.send(["EVALSHA", scripts.dump, "0"]) else {
+        guard case .array(let rows) = try server.send(["EVALSHA", dumpDigest, "0"]) else {
             throw TestSupportError("The dump is not understood.")
         }
         var entries: [[UInt8]: InMemoryRedis.Entry] = [:]
@@ -243,49 +229,15 @@ final class ConformanceRun {
     }
 }
 
-extension InMemoryRedis.Reply {
-    init(_ reply: TestReply) {
-        switch reply {
-        case .text(let text): self = .text(text)
-        case .error(let line): self = .error(line)
-        case .integer(let number): self = .integer(Int64(number))
-        case .array(let elements): self = .array(elements.map { Self($0) })
-        case .null: self = .text("")
+extension NodeResponse {
+    /// Compares two responses, allowing `tolerance` in another holder's remaining time.
+    fileprivate func isSame(as other: Self, tolerance: Int64) -> Bool {
+        switch (self, other) {
+        case (.failure, .failure): kind == other.kind
+        case (.reply(.held(let left, _, let name)), .reply(.held(let right, _, let otherName))):
+            name == otherName && left.isClose(to: right, tolerance)
+        default: self == other
         }
-    }
-
-    /// The first word of an error. The rest is ignored, because Redis appends the position in the script.
-    private var code: Substring? {
-        if case .error(let line) = self { line.prefix { $0 != " " } } else { nil }
-    }
-
-    var kind: String {
-        switch self {
-        case .error: String(code ?? "")
-        case .array(let elements): elements.first?.kind ?? ""
-        case .integer(let number): "\(number)"
-        case .text: "text"
-        }
-    }
-
-    /// Compares two replies, allowing `tolerance` in another holder's remaining time, and ignoring what follows an
-    /// error's code.
-    func isSame(as other: Self, tolerance: Int64) -> Bool {
-        if let code { return code == other.code }
-        if case .array(let mine) = self, case .array(let theirs) = other, mine.count == 4, theirs.count == 4,
-            mine[0] == .integer(0), theirs[0] == .integer(0),
-            case .integer(let left) = mine[2], case .integer(let right) = theirs[2]
-        {
-            let isUnknown = left < 0 || right < 0
-            return mine[1] == theirs[1] && (isUnknown ? left == right : abs(left - right) < tolerance)
-        }
-        // A sequence may see the next millisecond before the script does.
-        if case .array(let mine) = self, case .array(let theirs) = other, mine.count == 4, theirs.count == 4,
-            case .integer(let left) = mine[3], case .integer(let right) = theirs[3]
-        {
-            return mine.dropLast() == theirs.dropLast() && abs(left - right) < tolerance
-        }
-        return self == other
     }
 }
 
@@ -303,8 +255,4 @@ extension Int64? {
 
 extension [UInt8] {
     var text: String { String(decoding: self, as: UTF8.self) }
-}
-
-extension OwnerID {
-    fileprivate var text: String { bytes.text }
 }

@@ -27,7 +27,7 @@ extension ConformanceStep: CustomStringConvertible {
         return switch self {
         case .acquire(let request, let runID):
             "acquire \(list(request.names)) by \(short(request.owner)), block \(request.block) to \(request.top), guard "
-                + "\(request.restartRule.argument), process \(runID.prefix(1)), durable \(request.isDurable)"
+                + "\(request.restartRule), process \(runID.prefix(1)), durable \(request.isDurable)"
         case .extend(let names, let owner, _): "extend \(list(names)) by \(short(owner))"
         case .release(let names, let owner): "release \(list(names)) by \(short(owner))"
         case .delete(let key): "delete \(key.prefix(16))"

@@ -1,6 +1,6 @@
 import RedisLocksTesting
-import Testing
 import TestSupport
+import Testing
 
 /// The in-memory server is only worth something if it behaves as Redis does with the scripts that ship.
 ///
@@ -9,18 +9,25 @@ import TestSupport
 struct ConformanceTests {
     /// Every outcome that a script has. One that is never drawn is never compared.
     private static let outcomes: Set<String> = [
-        "acquire 1", "acquire 2", "acquire 0", "acquire -1", "acquire EXHAUSTED", "acquire WRONGTYPE",
-        "extend 1", "extend 0", "extend WRONGTYPE", "release 0", "release 1", "release 2", "release WRONGTYPE",
+        "acquire granted", "acquire passed", "acquire held", "acquire quarantined", "acquire EXHAUSTED",
+        "acquire WRONGTYPE",
+        "extend extended", "extend notOurs", "extend WRONGTYPE", "release 0", "release 1", "release 2",
+        "release WRONGTYPE",
         // Sets of names, blocks of tokens, and what the restart guard knows.
-        "acquire of a set 1", "acquire of a set 2", "acquire of a set 0", "extend of a set 1", "acquire of a block 1",
-        "acquire of a block 2", "acquire at a node without a record -1", "acquire after a restart -1",
-        "acquire after a durable restart 1", "acquire after a durable restart -1",
+        "acquire of a set granted", "acquire of a set passed", "acquire of a set held", "extend of a set extended",
+        "acquire of a block granted",
+        "acquire of a block passed", "acquire at a node without a record quarantined",
+        "acquire after a restart quarantined",
+        "acquire after a durable restart granted", "acquire after a durable restart quarantined",
     ]
 
     private static let outcomesOfSequences: Set<String> = [
-        "acquire 1", "acquire 0", "acquire -1", "acquire EXHAUSTED", "acquire WRONGTYPE", "acquire of a set 1",
-        "acquire of a set 0", "acquire of a block 1", "acquire after a restart -1", "acquire after a durable restart 1",
-        "extend 1", "extend 0", "extend WRONGTYPE", "release 0", "release 1", "release 2", "release WRONGTYPE",
+        "acquire granted", "acquire held", "acquire quarantined", "acquire EXHAUSTED", "acquire WRONGTYPE",
+        "acquire of a set granted",
+        "acquire of a set held", "acquire of a block granted", "acquire after a restart quarantined",
+        "acquire after a durable restart granted",
+        "extend extended", "extend notOurs", "extend WRONGTYPE", "release 0", "release 1", "release 2",
+        "release WRONGTYPE",
     ]
 
     @Test(

@@ -37,8 +37,8 @@ struct DetachTests {
         try await RedisTestServer.with { server in
             if !handle.isEmpty { try server.command("SET", "x", handle) }
             let keys = ["x", Keyspace.unprefixed.sequenceKey, "{x}:fence"]
-            let arguments = [String(repeating: "a", count: 40), "0", "60000", "1", "0", "", "0", "0", handle]
-            let reply = try server.send(["EVAL", LockScripts.resume, "3"] + keys + arguments)
+            let arguments = [String(repeating: "a", count: 40), "60000", "1", handle, "0", "0"]
+            let reply = try server.send(["EVAL", Self.source(.resume), "3"] + keys + arguments)
             #expect(reply.description.contains("not 40 hexadecimal digits"))
             #expect(try server.command("STRLEN", "x") == "\(handle.count)")
         }
@@ -62,8 +62,8 @@ struct DetachTests {
     func claim() async throws {
         try await RedisTestServer.with { server in
             let keys = ["x", Keyspace.unprefixed.sequenceKey, "{x}:fence", "claim", "waiters"]
-            let arguments = [String(repeating: "a", count: 40), "0", "60000", "1", "0", "", "0", "0"]
-            let turn = ["EVAL", LockScripts.acquireWaiting, "5"] + keys + arguments + ["1", "0", "100", "600000", "1"]
+            let arguments = [String(repeating: "a", count: 40), "60000", "1", "1", "0", "100", "600000", "1", "0", "0"]
+            let turn = ["EVAL", Self.source(.acquireWaiting), "5"] + keys + arguments
             try await RedisLocks.with(.node(server.url), configuration: .patient) { locks in
                 let handle = try await locks.acquire("x").detach()
                 _ = try server.send(turn)
@@ -73,5 +73,9 @@ struct DetachTests {
                 try await lease.release()
             }
         }
+    }
+
+    private static func source(_ operation: GrantingScript) -> String {
+        operation.script(for: .init(hasLanes: false, hasQuarantine: false, hasTerm: false)).source
     }
 }

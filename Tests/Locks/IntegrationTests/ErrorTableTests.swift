@@ -123,7 +123,7 @@ struct ErrorTableTests {
     func ambiguousThenHeld() async throws {
         let node = try await withFakeNode { request, earlier in
             guard request.script == .acquire else { return .released(1) }
-            return earlier == 0 ? .error("FANCY new error") : .bytes("*4\r\n:0\r\n$0\r\n\r\n:5000\r\n:0\r\n")
+            return earlier == 0 ? .error("FANCY new error") : .bytes("*4\r\n$4\r\nheld\r\n:5000\r\n$0\r\n\r\n:0\r\n")
         } body: { node, locks in
             let lease = try await locks.acquireIfAvailable("x")
             #expect(lease == nil)
@@ -166,7 +166,7 @@ struct Ambiguity: Sendable, CustomTestStringConvertible {
         Ambiguity(testDescription: "the end amid a reply", answer: .endOfFile),
         Ambiguity(testDescription: "a reset", answer: .reset),
         Ambiguity(
-            testDescription: "a timeout after the write", answer: .late(FakeLockNode.Answer.acquired(1, 77)),
+            testDescription: "a timeout after the write", answer: .late(FakeLockNode.Answer.acquired(77)),
             configuration: .reconnectingAtTimeout),
         Ambiguity(testDescription: "no protocol", answer: .bytes("HTTP/1.1 400 Bad Request\r\n\r\n")),
         Ambiguity(testDescription: "an oversized reply", answer: .bytes("*500000000\r\n")),

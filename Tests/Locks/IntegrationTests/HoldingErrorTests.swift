@@ -133,7 +133,7 @@ struct HoldingErrorTests {
     @Test("Cancelling a task ends its acquire at once, and releases whatever its request has acquired")
     func cancelled() async throws {
         let node = try await withFakeNode { request, _ in
-            request.script == .acquire ? .late(FakeLockNode.Answer.acquired(1, 5)) : .released(1)
+            request.script == .acquire ? .late(FakeLockNode.Answer.acquired(5)) : .released(1)
         } body: { node, locks in
             let task = Task { try await locks.acquire("x", wait: .upTo(.seconds(3600))) }
             #expect(await node.next { $0.script == .acquire } != nil)
@@ -172,7 +172,7 @@ struct HoldingErrorTests {
         _ = try await withFakeNode(.brisk) { request, earlier in
             if request.connection > 1 { return .healthy(request.script) }
             let isFirst = request.script == .acquire && earlier == 0
-            return isFirst ? .late(FakeLockNode.Answer.acquired(1, 5)) : .bytes("")
+            return isFirst ? .late(FakeLockNode.Answer.acquired(5)) : .bytes("")
         } body: { node, locks in
             let task = Task { try await locks.acquire("x", ttl: .seconds(60)) }
             #expect(await node.next { $0.script == .acquire } != nil)

@@ -37,7 +37,7 @@ extension NodeRequest {
         return switch self {
         case .acquire(let request):
             "ACQUIRE \(list(request.names)) by \(request.owner.summary), ttl \(request.ttl), block \(request.block), top "
-                + "\(request.top), guard \(request.restartRule.argument)\(request.isDurable ? ", durable" : "")"
+                + "\(request.top), guard \(request.restartRule)\(request.isDurable ? ", durable" : "")"
         case .extend(let names, let owner, let ttl, _): "EXTEND \(list(names)) by \(owner.summary), ttl \(ttl)"
         case .reclaim(let request): "RECLAIM \(list(request.names)) by \(request.owner.summary), ttl \(request.ttl)"
         case .release(let names, let owner, _): "RELEASE \(list(names)) by \(owner.summary)"

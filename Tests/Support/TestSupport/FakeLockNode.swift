@@ -159,7 +159,7 @@ private final class FakeLockSession {
         case .error(let line): try connection.send("-\(line)\r\n")
         case .late(let bytes): withheld.append(bytes)
         case .endOfFile:
-            try connection.send("*4\r\n:1\r\n")
+            try connection.send("*3\r\n\(bulk("granted"))")
             throw TestSupportError("The script says so.")
         case .reset:
             connection.resetOnClose()
@@ -201,14 +201,13 @@ private final class FakeLockLog: Sendable {
 private func bulk(_ text: String) -> String { "$\(text.utf8.count)\r\n\(text)\r\n" }
 
 extension FakeLockNode.Answer {
-    /// ACQUIRE's reply with the status 1.
-    package static func granted(_ token: Int64) -> Self { .bytes(acquired(1, token)) }
+    package static func granted(_ token: Int64) -> Self { .bytes(acquired(token)) }
     package static var extended: Self { .bytes("*2\r\n:1\r\n:0\r\n") }
     package static var notOurs: Self { .bytes("*2\r\n:0\r\n:0\r\n") }
     package static func released(_ count: Int) -> Self { .bytes(":\(count)\r\n") }
 
-    package static func acquired(_ status: Int, _ token: Int64) -> String {
-        "*4\r\n:\(status)\r\n\(bulk("\(token)")):0\r\n:0\r\n"
+    package static func acquired(_ token: Int64) -> String {
+        "*3\r\n\(bulk("granted")):\(token)\r\n:0\r\n"
     }
 
     /// The reply of a healthy server when the name is free.

@@ -16,7 +16,7 @@ struct ModeFaultTests {
             try await lease.release()
             for task in waiting { try await task.value.release() }
             let counts = try server.commandCounts()
-            #expect(counts["evalsha"] == 21 && counts["publish"] == 10)
+            #expect(counts["evalsha", default: 0] + counts["eval", default: 0] == 21 && counts["publish"] == 10)
         }
     }
 

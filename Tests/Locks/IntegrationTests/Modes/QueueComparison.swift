@@ -116,14 +116,7 @@
             case .reply(.queue(let queue)) where queue.holders.first?.metadata != nil: "leader"
             case .reply(.queue(let queue)): ["nobody", "one", "several"][min(queue.holders.count, 2)]
             case .reply(.occurrence(let verdict)): "\(verdict)"
-            case .reply(.released(let count)): "\(count)"
-            case .reply(let reply): String("\(reply)".prefix { $0 != "(" })
-            case .failure(let failure):
-                if case .refused(let line, _) = failure.outcome {
-                    String(line.prefix { $0 != " " })
-                } else {
-                    "\(failure)"
-                }
+            default: response.kind
             }
         }
     }

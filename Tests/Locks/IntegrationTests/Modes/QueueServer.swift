@@ -88,16 +88,13 @@
         func execute(_ request: NodeRequest) throws -> NodeResponse {
             switch request {
             case .acquire(let request):
-                let facts = FactsCell(.unprefixed)
-                facts.set(.parse([.bulk(Array("run_id:\(runID)\r\n".utf8))]))
+                let facts = FactsCell(runID: runID)
                 if let claim = request.claim {
                     return try run(
-                        ExclusivePrimitive().acquire(request, claiming: claim, on: facts), ScriptReply.acquireWaiting)
+                        ExclusivePrimitive().acquire(request, claiming: claim, on: facts), ScriptReply.acquire)
                 }
-                let primitive = request.kind.primitive
-                let call = primitive.acquire(request, lanesOf: request.names, on: facts)
-                let guarded = request.term.map { call.wrapped(in: primitive.guardedAcquire, adding: $0.arguments) }
-                return try run(guarded ?? call, ScriptReply.acquire)
+                let call = request.kind.primitive.acquire(request, lanesOf: request.names, on: facts)
+                return try run(call, ScriptReply.acquire)
             case .extend(let names, let owner, let ttl, let kind):
                 return try run(kind.primitive.extend(names, owner: owner, ttl: ttl), ScriptReply.extend)
             case .release(let names, let owner, let kind):
@@ -115,8 +112,9 @@
         }
 
         private func run(_ call: RedisScriptCall, _ decode: (RedisValue) -> NodeReply?) throws -> NodeResponse {
-            let timed = call.wrapped(in: try load(call.script), adding: ["\(now.microseconds)"])
-            let value = try send(timed.command(bySource: false))
+            var words = call.words
+            words[1] = try load(call.script).sha1
+            let value = RedisValue(try redis.send(words + ["\(now.microseconds)"]))
             if let error = value.serverError { return .failure(NodeFailure(error)) }
             guard let reply = decode(value) else { throw TestSupportError("\(value) is not understood.") }
             return .reply(reply)
@@ -129,20 +127,6 @@
             try redis.command("SCRIPT", "LOAD", script.source)
             scripts[original.sha1] = script
             return script
-        }
-
-        private func send(_ command: RedisCommand) throws -> RedisValue {
-            Self.value(of: try redis.send((0..<command.count).map { Array(command.argument($0)).text }))
-        }
-
-        private static func value(of reply: TestReply) -> RedisValue {
-            switch reply {
-            case .text(let text): .bulk(Array(text.utf8))
-            case .error(let line): .error(RedisServerError(line))
-            case .integer(let number): .integer(Int64(number))
-            case .array(let elements): .array(elements.map(value))
-            case .null: .null
-            }
         }
     }
 #endif

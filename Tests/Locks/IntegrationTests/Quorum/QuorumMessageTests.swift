@@ -192,7 +192,7 @@ struct QuorumMessageTests {
                 Issue.record("no reply to ACQUIRE")
                 return
             }
-            #expect(reply[0] == .integer(2) && reply[1] == .text("\(lease.fencingToken)"))
+            #expect(reply[0] == .text("passed") && reply[1] == .integer(Int(lease.fencingToken)))
             try await lease.release()
         }
     }

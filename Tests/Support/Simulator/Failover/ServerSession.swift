@@ -45,16 +45,14 @@ final class ServerSession {
     /// Runs a lock script on the keys and tokens of the hash tag `tag`.
     func execute(_ request: NodeRequest, tag: Int) -> NodeResponse {
         let now = server.wall
-        if case .acquire(let acquire) = request, let term = acquire.term {
-            guard term.id == server.data.term else { return .reply(.otherTerm) }
-            let left = term.pauseEnd - now.milliseconds
-            guard left <= 0 || request.queuedTicket != nil else { return .reply(.quarantined(remaining: left)) }
-        }
         var keys = server.data.tags[tag]
         if case .acquire(let acquire) = request, acquire.checkedProcess != nil {
             (keys.runID, keys.promotion) = (Array(server.process.runID.utf8), server.process.promotion)
         }
+        // The term belongs to the server, and is not stored with a tag's keys.
+        keys.term = server.data.term
         let response = keys.execute(request, at: now)
+        keys.term = server.data.tags[tag].term
         switch response {
         case .reply(.occurrence), .reply(.granted), .reply(.extended), .reply(.released(1...)),
             _ where request.queuedTicket != nil && keys != server.data.tags[tag]:

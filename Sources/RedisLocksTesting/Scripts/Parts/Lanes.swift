@@ -32,7 +32,7 @@ package struct Lanes: Sendable, Equatable {
     package var last: Int64 { max(first, raised.values.max() ?? 0) }
 }
 
-/// Fencing tokens on a Redlock node.
+/// The model of `Parts/lanes.lua`.
 extension InMemoryRedis {
     var lanesKey: [UInt8] { Array(keyspace.lanesKey.utf8) }
 
@@ -44,27 +44,32 @@ extension InMemoryRedis {
         }
     }
 
-    /// Proposes the request's token to the lanes of `names`, as ACQUIRE does.
-    ///
-    /// - Returns: `nil` if the token is accepted, or else the greatest token in those lanes.
-    mutating func propose(
-        _ request: AcquireRequest, lanesOf names: [LockName], runID: [UInt8], at now: WallTime
-    ) throws(ScriptError) -> Int64? {
-        let kept = try lanes(at: now)
-        var process = Lanes.process(runID, isGuarded: true)
-        if request.restartRule == .off, kept?.process != process { process = Lanes.process(runID, isGuarded: false) }
-        let lag = min(request.restartRule.argument, 1000) * 1000
-        var lanes = Lanes(process: process, first: max(now.microseconds - lag, kept?.first ?? 0))
+    mutating func issueTokens(proposedBy request: AcquireRequest, lanesOf names: [LockName], at now: WallTime)
+        throws(ScriptError) -> NodeReply
+    {
+        guard request.top <= LockScripts.greatestToken else { throw .exhausted }
+        let quarantine: Int64 = request.restartRule.quarantine
+        let kept: Lanes? = try lanes(at: now)
+        var process: [UInt8] = Lanes.process(runID, isGuarded: true)
+        if quarantine == 0, kept?.process != process { process = Lanes.process(runID, isGuarded: false) }
+        var lanes: Lanes
         if let kept, kept.process == process {
             lanes = kept
         } else {
-            for (lane, token) in kept?.raised ?? [:] where token > lanes.first { lanes[lane] = token }
+            lanes = Self.createLanes(
+                after: kept, process: process, floor: now.microseconds - min(quarantine, 1000) * 1000)
         }
-        let last = names.map { lanes[$0.lane] }.max() ?? lanes[0]
-        let isAccepted = Self.accepts(request, behind: last)
+        let last: Int64 = names.map { lanes[$0.lane] }.max() ?? lanes[0]
+        let isAccepted: Bool = Self.accepts(request, behind: last)
         if isAccepted { for name in names { lanes[name.lane] = request.top } }
         set(lanesKey, to: Entry(.lanes(lanes)))
-        return isAccepted ? nil : last
+        return isAccepted ? .granted(top: request.top) : .passed(top: last)
+    }
+
+    private static func createLanes(after old: Lanes?, process: [UInt8], floor: Int64) -> Lanes {
+        var lanes = Lanes(process: process, first: max(floor, old?.first ?? 0))
+        for (lane, token) in old?.raised ?? [:] where token > lanes.first { lanes[lane] = token }
+        return lanes
     }
 
     private static func accepts(_ request: AcquireRequest, behind last: Int64) -> Bool {

@@ -1,3 +1,5 @@
+import RedisLocks
+
 /// The sorted set in which ACQUIRE_WAITING keeps the clients that wait for a plain lock.
 package struct WaiterList: Sendable, Equatable {
     private struct Waiter: Equatable {
@@ -60,5 +62,42 @@ package struct WaiterList: Sendable, Equatable {
         let before: [Int64] = grants.isEmpty ? [now - Self.firstPace, now - 2 * Self.firstPace, 0] : grants
         grants = [now] + before.prefix(3)
         return true
+    }
+}
+
+/// The model of `Parts/waiters.lua`.
+extension InMemoryRedis {
+    private static func waitersKey(of name: LockName) -> [UInt8] { Array(Keyspace.waitersKey(of: name).utf8) }
+
+    func isBusy(_ name: LockName, at now: WallTime) -> Bool {
+        guard case .waiters(let list)? = entry(Self.waitersKey(of: name), at: now)?.value else { return false }
+        return list.isBusy(at: now.microseconds)
+    }
+
+    /// Lists the waiter. `quiet` is in microseconds, and `stagger` and `held` are in milliseconds.
+    mutating func advise(_ waiter: WaiterClaim, for name: LockName, older: Claims.Claim?, held: Int64, at now: WallTime)
+        -> (quiet: Int64, stagger: Int64)
+    {
+        let key: [UInt8] = Self.waitersKey(of: name)
+        let kept: Entry? = entry(key, at: now)
+        guard case .waiters(var list) = kept?.value ?? .waiters(WaiterList()) else { return (0, 0) }
+        list.add(waiter.client, since: now.microseconds - waiter.age)
+        let isPassed: Bool = older?.passes ?? 0 > 0
+        let expiry: Int64 = now.milliseconds + WaiterList.ttl
+        set(key, to: Entry(.waiters(list), expiry: isPassed ? expiry + held : kept?.expiry ?? expiry))
+        let quiet: Int64 = list.quietPeriod(of: waiter.client, passes: older?.passes, at: now.microseconds)
+        let stagger: Int64 = isPassed ? list.stagger(of: waiter.client, behind: older?.client) : 0
+        return (min(quiet, waiter.budget * 750), stagger)
+    }
+
+    mutating func recordGrant(of name: LockName, to client: Int64, at now: WallTime) {
+        let key: [UInt8] = Self.waitersKey(of: name)
+        guard case .waiters(var list)? = entry(key, at: now)?.value, list.recordGrant(to: client, at: now.microseconds)
+        else { return }
+        if list.isEmpty {
+            delete(key, at: now)
+        } else {
+            set(key, to: Entry(.waiters(list), expiry: now.milliseconds + WaiterList.ttl))
+        }
     }
 }

@@ -1,6 +1,6 @@
 import RedisLocks
 
-/// The tickets of one name. One value stands for the three keys that a real server has.
+/// The model of `Parts/tickets.lua`: the tickets of one name. One value stands for the three keys that a real server has.
 package struct TicketQueue: Sendable, Equatable {
     package struct Member: Sendable, Equatable {
         package let owner: OwnerID
@@ -42,11 +42,6 @@ package struct TicketQueue: Sendable, Equatable {
             let before = members.lastIndex { $0.precedes(newValue, by: \.score) }
             members.insert(newValue, at: before.map { $0 + 1 } ?? 0)
         }
-    }
-
-    func hasRoom(for ticket: LockTicket) -> Bool {
-        let limit = min(ticket.limit, admitted.first?.ticket.limit ?? .max)
-        return admitted.reduce(ticket.weight) { $0 + $1.ticket.weight } <= limit
     }
 
     /// READ QUEUE. `holder` is the value of the lock's key.

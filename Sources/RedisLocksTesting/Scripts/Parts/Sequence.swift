@@ -18,31 +18,29 @@ package struct StreamID: Sendable, Equatable {
     package var token: Int64 { milliseconds * 1000 + index }
 }
 
-/// Fencing tokens on a single node.
+/// The model of `Parts/sequence.lua`.
 extension InMemoryRedis {
     var sequenceKey: [UInt8] { Array(keyspace.sequenceKey.utf8) }
     /// By how many microseconds a new sequence begins ahead of the clock.
     static let sequenceLead: Int64 = 5000
 
-    mutating func raiseSequence(to top: Int64, at now: WallTime) -> Reply {
-        if case .stream(let last)? = entry(sequenceKey, at: now)?.value, last.token >= top {
-            return .error("ERR The ID specified in XADD is equal or smaller than the target stream top item")
-        }
+    /// Returns whether the sequence was behind `top`.
+    mutating func raiseSequence(to top: Int64, at now: WallTime) -> Bool {
+        if case .stream(let last)? = entry(sequenceKey, at: now)?.value, last.token >= top { return false }
         set(sequenceKey, to: Entry(.stream(last: StreamID(token: top))))
-        return .text("")
+        return true
     }
 
-    /// Reserves a block of tokens as ACQUIRE does, and returns the last one.
-    mutating func takeBlock(of block: Int64, at now: WallTime) throws(ScriptError) -> Int64 {
+    mutating func issueTokens(block: Int64, at now: WallTime) throws(ScriptError) -> NodeReply {
         var top = now.microseconds + Self.sequenceLead + block - 1
         let next = try addNext(to: sequenceKey, at: now)
         if let next {
             let last = next.index + block - 1
             top = last > 999 ? (next.milliseconds + 1) * 1000 + block - 1 : next.milliseconds * 1000 + last
         }
-        guard top < 9_007_199_254_740_991 else { throw ScriptError("EXHAUSTED fencing tokens") }
+        guard top <= LockScripts.greatestToken else { throw .exhausted }
         if StreamID(token: top) != next { try add(StreamID(token: top), to: sequenceKey, at: now) }
-        return top
+        return .granted(top: top)
     }
 
     /// `XADD key NOMKSTREAM * ...`. The new id is the current time, or the next id if the clock is behind the stream.

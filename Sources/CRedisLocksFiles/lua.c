@@ -155,3 +155,7 @@ redis_locks_file redis_locks_lua_part_tickets = (const unsigned char[]){
 redis_locks_file redis_locks_lua_part_waiters = (const unsigned char[]){
 #embed "../RedisLocks/Scripts/Parts/waiters.lua"
     , 0};
+
+redis_locks_file redis_locks_lua_part_taking = (const unsigned char[]){
+#embed "../RedisLocks/Scripts/Parts/taking.lua"
+    , 0};

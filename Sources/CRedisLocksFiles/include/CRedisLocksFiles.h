@@ -42,6 +42,7 @@ extern redis_locks_file redis_locks_lua_part_reclaim_window;
 extern redis_locks_file redis_locks_lua_part_replies;
 extern redis_locks_file redis_locks_lua_part_restart_guard;
 extern redis_locks_file redis_locks_lua_part_sequence;
+extern redis_locks_file redis_locks_lua_part_taking;
 extern redis_locks_file redis_locks_lua_part_term;
 extern redis_locks_file redis_locks_lua_part_tickets;
 extern redis_locks_file redis_locks_lua_part_waiters;

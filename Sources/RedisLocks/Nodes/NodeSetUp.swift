@@ -19,8 +19,7 @@ struct NodeSetUp: Sendable {
     /// - Parameter facts: gets what the server says of itself.
     init(
         _ identity: NodeIdentity, configuration: RedisLocks.Configuration, topology: GrantingScript.Topology,
-        isRestartAware: Bool,
-        facts: FactsCell
+        isRestartAware: Bool, facts: FactsCell
     ) {
         self.identity = identity
         self.facts = facts

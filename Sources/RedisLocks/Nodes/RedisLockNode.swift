@@ -43,7 +43,8 @@ final class RedisLockNode: MasterNode {
     private var wakeChannel: WakeChannel?
     private var isClosed = false
     private var acceptsClaims: Bool = true
-    private var hasTicketScripts: Bool = false
+    /// The script for taking tickets that this connection has loaded, along with the queue's other scripts.
+    private var loadedTake: RedisScript?
     var onChange: ((NodeChange) -> Void)?
 
     /// The shortest interval between reconnects in search of a new master, while writes are not confirmed.
@@ -188,9 +189,10 @@ final class RedisLockNode: MasterNode {
     }
 
     private func take(_ request: AcquireRequest, deadline: Instant, _ completion: @escaping Completion) {
-        // A take that had to be sent again with its source could be overtaken by its own leave, and stay in the queue.
-        if !hasTicketScripts { load(TicketPrimitive.scripts(for: topology), deadline: deadline) }
-        hasTicketScripts = true
+        // A take that had to be sent again with its source could be overtaken by its own leave.
+        let script: RedisScript = request.script(.ticketTake)
+        if script !== loadedTake { load([script] + TicketPrimitive.scripts, deadline: deadline) }
+        loadedTake = script
         var request = request
         request.kind.ticket?.channel = wakeChannel?.name ?? ""
         acquire(request, lanesOf: request.names, deadline: deadline) { [self] response, reading in
@@ -355,7 +357,7 @@ final class RedisLockNode: MasterNode {
         if server.isKnown { isCluster = server.facts.isCluster }
         if health == .ready { watch?.commandsAreReady() } else { watch?.commandsAreGone() }
         guard health == .ready else {
-            hasTicketScripts = false
+            loadedTake = nil
             evictionWatch?.stop()
             if let event = history.changed(to: health) { onEvent?(event) }
             return

@@ -23,19 +23,19 @@ extension AcquireRequest {
         command.append(block)
     }
 
-    /// Omits the arguments at the end that the topology does not need, because each costs the server about 1 %.
+    /// Omits the arguments at the end that the topology does not need, because each costs the server time.
     func appendGuardsAndTokens(lanesOf names: [LockName], on facts: ServerFacts, to command: inout RedisCommand) {
         let rule: RestartRule = restartRule(forProcess: facts.processHash)
-        let hasFailovers: Bool = facts.isCluster || term != nil
+        let needsExpiryOrTerm: Bool = facts.isCluster || term != nil
         command.append(optional: rule.knownPause)
         command.append(rule.quarantine)
-        guard rule.quarantine > 0 || top > 0 || hasFailovers else { return }
+        guard rule.quarantine > 0 || top > 0 || needsExpiryOrTerm else { return }
         command.append(facts.runID)
         command.append(flag: isDurable)
-        guard top > 0 || hasFailovers else { return }
+        guard top > 0 || needsExpiryOrTerm else { return }
         command.append(top)
         command.append(top > 0 ? Self.lanes(of: names, runID: facts.runID, isGuarded: rule.quarantine > 0) : "")
-        guard hasFailovers else { return }
+        guard needsExpiryOrTerm else { return }
         command.append(optional: facts.isCluster ? Keyspace.sequenceExpiry : nil)
         guard let term else { return }
         command.append(term.id)

@@ -52,7 +52,8 @@ enum GrantingScript: Int, CaseIterable {
         case .resume: ScriptPart.join(parts, entry: redis_locks_lua_resume)
         case .ticketTake:
             ScriptPart.join(
-                parts.union([.names, .tickets, .queue, .admission, .joining]), entry: redis_locks_lua_ticket_take)
+                parts.union([.names, .tickets, .queue, .admission, .joining, .taking]),
+                entry: redis_locks_lua_ticket_take)
         }
     }
 }

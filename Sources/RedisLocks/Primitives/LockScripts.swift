@@ -23,7 +23,7 @@ package enum LockScripts {
     static let ticketLeave: String = ScriptPart.join(queueParts, entry: redis_locks_lua_ticket_leave)
     static let ticketYield: String = ScriptPart.join(queueParts, entry: redis_locks_lua_ticket_yield)
     static let ticketReclaim: String = ScriptPart.join(
-        queueParts.union([.reclaimWindow, .names, .joining]), entry: redis_locks_lua_ticket_reclaim)
+        queueParts.union([.reclaimWindow, .joining]), entry: redis_locks_lua_ticket_reclaim)
 
     /// Lua and sorted sets count in doubles, which are exact up to 2^53.
     package static let greatestToken: Int64 = 9_007_199_254_740_990

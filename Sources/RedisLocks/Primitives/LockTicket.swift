@@ -8,7 +8,7 @@ package struct LockTicket: Sendable, Hashable {
         case candidate
     }
 
-    /// The script has the same limits.
+    /// The scripts have the same limits.
     package static let mostWaiting = 10_000
     package static let batch = 100
     package static let sharedLimit: Int64 = 1 << 31

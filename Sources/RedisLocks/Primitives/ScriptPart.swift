@@ -18,6 +18,7 @@ enum ScriptPart: CaseIterable {
     case queue
     case admission
     case joining
+    case taking
 
     /// Returns the source of a script.
     static func join(_ parts: Set<ScriptPart>, entry: UnsafePointer<UInt8>) -> String {
@@ -40,6 +41,7 @@ enum ScriptPart: CaseIterable {
         case .queue: redis_locks_lua_part_queue
         case .admission: redis_locks_lua_part_admission
         case .joining: redis_locks_lua_part_joining
+        case .taking: redis_locks_lua_part_taking
         }
     }
 }

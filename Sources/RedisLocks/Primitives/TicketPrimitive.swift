@@ -11,9 +11,7 @@ struct TicketPrimitive: LockPrimitive {
     let ticket: LockTicket
 
     /// Loaded ahead of a connection's first ticket.
-    static func scripts(for topology: GrantingScript.Topology) -> [RedisScript] {
-        [GrantingScript.ticketTake.script(for: topology), renew, leave, yield]
-    }
+    static var scripts: [RedisScript] { [renew, leave, yield] }
 
     func acquire(_ request: AcquireRequest, lanesOf names: [LockName], on server: FactsCell) -> RedisScriptCall {
         RedisScriptCall(request.script(.ticketTake), keys: 6) { command in

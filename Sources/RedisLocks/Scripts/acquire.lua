@@ -1,7 +1,7 @@
 -- ACQUIRE: takes every name at once, or none, and a block of 1 to 1000 fencing tokens.
 --
 -- KEYS  n names, the tokens (a sequence or lanes), and the boot record or any other key of their slot
--- ARGV  as named below, with times in ms. The parts explain theirs, and a client omits those at the end that it does not need
+-- ARGV  as named below, with times in ms. Each part documents its own, and a client omits those at the end that it does not need
 -- Reply 'granted', 'passed', 'held', 'held_by_tickets', 'paused' or 'other_term'
 --
 -- Why it is safe: Redis runs a script alone. The tokens are written before the names, so a script cut short can only burn tokens.

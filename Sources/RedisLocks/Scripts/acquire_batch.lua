@@ -31,7 +31,7 @@ end
 -- A single server issues one block for all names.
 local last
 if #tops == 0 then
-  last = select(2, issue_tokens(tokens, n, us))
+  last = select(2, issue_tokens(tokens, tostring(n), us))
   if not last then return redis.error_reply(EXHAUSTED) end
 end
 

@@ -1,8 +1,8 @@
 -- ACQUIRE_WAITING: the ACQUIRE of a waiter, which leaves a free name to an older waiter.
 --
 -- KEYS  those of ACQUIRE, each name's claim, and if the waiter is `listed` ('1' or '0'), each name's list of waiters
--- ARGV  as ACQUIRE, and the client's id, how long it has waited (us), its grace (ms), and the rest of its wait (ms).
---       If that is 0, it honours the claims of others and leaves none
+-- ARGV  as named below. `age` is how long the client has waited (us), `grace` how long a free name is kept for it (ms), and `budget`
+--       the rest of its wait (ms). With a budget of 0, it honours the claims of others and leaves none
 -- Reply as ACQUIRE
 --
 -- Why it is safe: it grants by the same rules as ACQUIRE, and claims can only make it refuse.

@@ -1,7 +1,7 @@
 -- RESUME: takes over the name of a detached lease, under a new owner value and with a new fencing token.
 --
 -- KEYS  as ACQUIRE, for one name
--- ARGV  as ACQUIRE, and the handle: the 40 digits with which the detached lease's owner value begins
+-- ARGV  as named below. `handle` is the 40 digits with which the detached lease's owner value begins
 -- Reply as ACQUIRE; 'held' also for a name that is free
 --
 -- Why it is safe: the first taker replaces the value that the handle matches, so each node lets one taker through.

@@ -1,9 +1,10 @@
 -- LEAVE: the RELEASE of a ticket, whether it holds or waits.
 --
 -- KEYS  the four of the queue
--- Reply 1 if the ticket held the lock, else 0
+-- ARGV  the owner, and its attempt
+-- Reply as RELEASE, the number of locks released: 1 if the ticket held the lock, else 0
 -- luacheck: read globals BATCH server_time score_at open_queue check_permissions drop save is_current is_holding drop_ended admit
--- luacheck: read globals hand_on_rest
+-- luacheck: read globals wake_newest_waiter
 local gate, tickets, order, expiries = unpack(KEYS)
 local owner, attempt = ARGV[1], ARGV[2] + 0
 
@@ -23,6 +24,6 @@ drop_ended(queue, BATCH, us)
 local held = is_holding(queue, attempt)
 if queue.mine then drop(queue, owner) end
 admit(queue)
-hand_on_rest(queue)
+wake_newest_waiter(queue)
 save(queue, us)
 return held and 1 or 0

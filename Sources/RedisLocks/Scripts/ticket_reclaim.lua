@@ -1,14 +1,13 @@
 -- RECLAIM TICKET: the RECLAIM of a ticket.
 --
 -- KEYS  the four of the queue, and the boot record
--- ARGV  as RECLAIM, the request of the part `joining`, and the holder's token
+-- ARGV  as named below. `ttl` and `process` mean what they do in RECLAIM, and `token` is the holder's token
 -- Reply EXTENDED or NOT_OURS
 -- luacheck: read globals EXTENDED NOT_OURS server_time may_reclaim open_queue read_ticket check_permissions set_admitted drop save
--- luacheck: read globals is_current drop_ended has_room create_queue join
+-- luacheck: read globals is_current drop_ended has_room make_request create_queue join
 local gate, tickets, order, expiries, record = unpack(KEYS)
 local owner, ttl, attempt, weight, limit, number, channel, role, metadata, process, token = unpack(ARGV)
-local request = {weight = weight + 0, limit = limit + 0, role = role, metadata = metadata, attempt = attempt + 0, number = number,
-                 channel = channel}
+local request = make_request(attempt, weight, limit, number, channel, role, metadata)
 
 local us = server_time()
 if not may_reclaim(record, process, us / 1000) then return {NOT_OURS, us} end

@@ -1,9 +1,10 @@
 -- RENEW: the EXTEND of a ticket.
 --
 -- KEYS  the four of the queue
+-- ARGV  the owner, its attempt, and the ttl in ms
 -- Reply EXTENDED or NOT_OURS
 -- luacheck: read globals EXTENDED NOT_OURS BATCH server_time open_queue check_permissions set_expiry save
--- luacheck: read globals is_current is_holding drop_ended admit hand_on_rest
+-- luacheck: read globals is_current is_holding drop_ended admit wake_newest_waiter
 local gate, tickets, order, expiries = unpack(KEYS)
 local owner, attempt, ttl = ARGV[1], ARGV[2] + 0, ARGV[3]
 
@@ -19,6 +20,6 @@ if holds then
   queue.mine.proposed = nil
 end
 admit(queue)
-hand_on_rest(queue)
+wake_newest_waiter(queue)
 save(queue, us)
 return {holds and EXTENDED or NOT_OURS, us}

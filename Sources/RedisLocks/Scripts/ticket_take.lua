@@ -1,18 +1,17 @@
 -- TAKE: joins a name's queue or stays in it, and gets a token if the ticket is admitted.
 --
 -- KEYS  the four of the queue, and the last two of ACQUIRE
--- ARGV  as ACQUIRE, the request of the part `joining`, and as '1' or '0' whether the ticket stays if it has to wait, and whether
---       it also stays during a pause
+-- ARGV  as named below. `waits` says whether the ticket stays if it is not admitted, and `outlasts_pause` whether it also stays
+--       during a pause. Both are '1' or '0'
 -- Reply 'granted', 'passed', 'queued', 'queue_is_full', 'paused' or 'other_term'; 'held' if the request may not join, or is outdated
 -- luacheck: read globals EXHAUSTED BATCH server_time check_term check_restart issue_tokens
 -- luacheck: read globals open_queue check_permissions set_admitted drop save write_field is_current drop_ended admit
--- luacheck: read globals create_queue join set_token create_with_holder describe_place
+-- luacheck: read globals make_request create_queue join set_token create_with_holder describe_place
 local MOST_WAITING = 10000
 local gate, tickets, order, expiries, tokens, record = unpack(KEYS)
 local owner, ttl, attempt, weight, limit, number, channel, role, metadata, waits, outlasts_pause = unpack(ARGV, 1, 11)
 local known_pause, quarantine, run_id, durable, top, lanes, sequence_ttl, term, term_pause_end = unpack(ARGV, 12)
-local request = {weight = weight + 0, limit = limit + 0, role = role, metadata = metadata, attempt = attempt + 0, number = number,
-                 channel = channel}
+local request = make_request(attempt, weight, limit, number, channel, role, metadata)
 
 local us = server_time()
 local pause = term and check_term(term, term_pause_end, us) or check_restart(record, known_pause, quarantine, run_id, durable, us)

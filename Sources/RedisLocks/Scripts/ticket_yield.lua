@@ -1,8 +1,9 @@
 -- YIELD: gives an admission back, and keeps the ticket's place. It is for one of several nodes, when the others did not agree.
 --
 -- KEYS  the four of the queue
+-- ARGV  the owner, and its attempt
 -- Reply 0, as RELEASE when it has deleted nothing
--- luacheck: read globals BATCH server_time open_queue check_permissions set_admitted save is_current drop_ended admit hand_on_rest
+-- luacheck: read globals BATCH server_time open_queue check_permissions set_admitted save is_current drop_ended admit wake_newest_waiter
 local gate, tickets, order, expiries = unpack(KEYS)
 local owner, attempt = ARGV[1], ARGV[2] + 0
 
@@ -17,6 +18,6 @@ if queue.mine and queue.mine.admitted then
   set_admitted(queue, owner, queue.mine, false)
 end
 admit(queue)
-hand_on_rest(queue)
+wake_newest_waiter(queue)
 save(queue, us)
 return 0

@@ -54,7 +54,7 @@ extension InMemoryRedis {
             queue.mine?.isProposed = false
         }
         queue.admit(on: &self)
-        queue.handOnRest(on: &self)
+        queue.wakeNewestWaiter(on: &self)
         queue.save(to: &self)
         return holds ? .extended : .notOurs
     }
@@ -68,7 +68,7 @@ extension InMemoryRedis {
         let held: Bool = queue.isHolding(attempt)
         queue.drop(owner)
         queue.admit(on: &self)
-        queue.handOnRest(on: &self)
+        queue.wakeNewestWaiter(on: &self)
         queue.save(to: &self)
         return .released(held ? 1 : 0)
     }
@@ -84,7 +84,7 @@ extension InMemoryRedis {
             queue.setAdmitted(owner, false)
         }
         queue.admit(on: &self)
-        queue.handOnRest(on: &self)
+        queue.wakeNewestWaiter(on: &self)
         queue.save(to: &self)
         return .released(0)
     }

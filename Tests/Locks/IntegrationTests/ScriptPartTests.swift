@@ -16,6 +16,8 @@ struct ScriptPartTests {
             let absent =
                 (topology.hasTerm ? [] : ["check_term"]) + (topology.hasQuarantine ? [] : ["update_quarantine"])
             #expect(Self.undefinedNames(in: source) == Set(absent), "\(operation)")
+            // The error for a forbidden command names all commands on its line.
+            #expect(source.split(separator: "\n").filter { $0.ranges(of: "call('").count > 1 } == [])
             #expect(source.contains("-- Part `lanes`") == topology.hasLanes)
             #expect(source.contains("-- Part `sequence`") != topology.hasLanes)
         }

@@ -4,7 +4,7 @@
 -- smallest of their limits. A ticket ignores attempts older than its last, so a late yield cannot take back a later vote.
 -- luacheck: ignore 211, read globals ADMITTED member_at score_at read_ticket check_permissions set_admitted drop
 
--- How many tickets one call drops or admits. A queue with more work than that `is_unfinished`.
+-- How many tickets one call drops or admits. If work is left over, the queue's field `is_unfinished` is set.
 local BATCH = 100
 
 local function is_current(ticket, attempt) return ticket and ticket.attempt <= attempt end
@@ -20,8 +20,8 @@ local function may_step(queue)
   return not queue.is_unfinished
 end
 
--- Begins every change, and allows it this many steps. Notes whether the queue `is_shut_out` by a plain lock, and whether it
--- `is_broken`: whoever breaks the lock deletes the gate, which ends all holders, and the steps may not suffice to drop them.
+-- Drops the expired tickets, and all holders if somebody has broken the lock by deleting the gate. Every change begins with this,
+-- and may take `steps` steps in all. Sets `is_broken` if such holders are left, and `is_shut_out` if a plain lock has the name.
 local function drop_ended(queue, steps, us)
   local totals = queue.totals
   local has_lost_gate = queue.holder ~= totals.gate
@@ -52,7 +52,7 @@ local function admit(queue)
     if is_announced and redis.pcall('PUBLISH', ticket.channel, ticket.yielded and '' or id) == 0 then
       drop(queue, id)                 -- nobody listens, so its process has ended
     elseif ticket.yielded then
-      return                          -- it comes in by asking, so that an older ticket can still get before it
+      return                          -- it is admitted only when it asks again, so an older ticket can still overtake it
     else
       set_admitted(queue, id, ticket, true)
     end
@@ -60,7 +60,7 @@ local function admit(queue)
 end
 
 -- Only a waiter comes back for what a call has left unfinished. The newest is the likeliest to live.
-local function hand_on_rest(queue)
+local function wake_newest_waiter(queue)
   if not queue.is_unfinished or queue.totals.admitted >= queue.totals.count then return end
   local id = member_at(queue.order, '-2')
   local channel = read_ticket(queue, id).channel

@@ -18,8 +18,8 @@ local function write_claim(key, claim, holder, ms)
   redis.pcall('SET', key, string.format('%s %.0f %d %d ', claim.client, claim.since, claim.grace, passes) .. holder, 'PX', ms)
 end
 
--- Returns the `values`, other `holders` and `claims` of the names, and how many are `held` by others. A set waits among the waiters
--- of one name, its `obstacle`. Unless it `has_one_holder`, it cannot tell which.
+-- Returns each name's value, other holder and claim, and how many names others hold. A set waits among the waiters of one name, which
+-- is its obstacle. Behind several holders, it cannot tell which name that is.
 local function survey_names(names, claim_keys, owner, waiter)
   local values, holders, claims, held, obstacle, has_one_holder = {}, {}, {}, 0, nil, true
   for i = 1, #names do

@@ -1,6 +1,10 @@
--- Part `joining`: how a ticket enters a queue, and what it is told there. A `request` has the ticket's `weight`, `limit`, `role`
--- (plain, explicit or candidate), `metadata`, `attempt`, `number` ('0' for the next one) and `channel` ('' if nobody is woken).
--- luacheck: ignore 211, read globals ADMITTED digits member_at score_at set_expiry holder_name
+-- Part `joining`: how a ticket enters a queue.
+-- luacheck: ignore 211, read globals digits set_expiry
+
+-- `number` sorts the queue, and is '0' for the next one. `channel` wakes the owner, unless it is ''. `role` is plain, explicit or candidate.
+local function make_request(attempt, weight, limit, number, channel, role, metadata)
+  return {attempt = attempt + 0, weight = weight + 0, limit = limit + 0, number = number, channel = channel, role = role, metadata = metadata}
+end
 
 local function create_queue(queue)
   queue.totals = {count = 0, explicit = 0, admitted = 0, weight = 0, number = '0'}
@@ -23,40 +27,4 @@ local function join(queue, request, ttl, us)
   mine.attempt, mine.channel, mine.yielded = request.attempt, request.channel, nil
   if not mine.admitted then redis.call('ZADD', queue.order, mine.number, queue.owner) end
   set_expiry(queue, ttl, us)
-end
-
--- A token that this node has refused is only `proposed`, until a renewal shows that other nodes have accepted it.
-local function set_token(ticket, status, token, top)
-  ticket.proposed = status == 'passed' or nil
-  ticket.token = digits(math.max(ticket.token or 0, ticket.proposed and top or token))
-end
-
--- The short path for a free name. It writes what `create_queue`, `join`, `admit` and `save` would, with half the commands.
-local function create_with_holder(gate, tickets, order, expiries, owner, ticket, ttl, us)
-  local number, expiry = digits(us), math.floor(us / 1000) + ttl
-  local totals = {count = 1, explicit = 1, admitted = 1, weight = ticket.weight, number = number, gate = 'tickets:' .. number}
-  if ticket.number == '0' then ticket.number = number end
-  ticket.admitted = true
-  redis.call('ZADD', order, '+inf', '', digits(ADMITTED + ticket.limit), owner)
-  redis.call('ZADD', expiries, '+inf', '', digits(expiry), owner)
-  redis.call('HSET', tickets, 'queue', cjson.encode(totals), owner, cjson.encode(ticket))
-  redis.call('SET', gate, totals.gate)
-  local last = digits(expiry + 1)
-  for _, key in ipairs({gate, tickets, order, expiries}) do redis.call('PEXPIREAT', key, last) end
-end
-
--- Returns the reply for a ticket that has to wait.
-local function describe_place(queue, us)
-  local mine, admitted = queue.mine, queue.totals.admitted
-  local wait, first = score_at(queue.expiries, '0') - math.floor(us / 1000), ''
-  if queue.is_shut_out then
-    local left = redis.call('PTTL', queue.gate)
-    if left >= 0 then wait = math.min(wait, left) end
-    first = queue.holder
-  elseif admitted > 0 then
-    first = member_at(queue.order, '0')
-  end
-  local position = math.max(redis.call('ZRANK', queue.order, queue.owner) - admitted + 1, 1)
-  return {'queued', mine.number, queue.is_unfinished and 0 or wait + 1, position, queue.is_shut_out and 1 or 0,
-          mine.channel ~= '' and 1 or 0, holder_name(first) or '', us}
 end

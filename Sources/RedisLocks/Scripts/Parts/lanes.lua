@@ -1,7 +1,7 @@
 -- Part `lanes`: one of several nodes accepts the tokens that the client proposes, if they are greater than all earlier ones in the
 -- lanes of their names. The lanes are the members "process:lane" of a sorted set, and their scores are their last tokens.
 --
--- The process is a part of the run_id, because the short path must find no lane before that process votes. A client with a quarantine
+-- `process` is 16 digits of the run_id, so that the short path finds no lane until this process votes. A client with a quarantine
 -- uses the first 16 digits. One without uses the next 16, because the lanes that it creates are no sign that the process votes.
 -- luacheck: ignore 211
 
@@ -20,11 +20,13 @@ local function create_lanes(key, prefix, floor)
 end
 
 -- Returns 'granted' and `top`, which is the last token of the proposed block; 'passed' and the greatest token in the lanes; or nothing
--- if the tokens are exhausted. `lanes` has a member for each name, separated by spaces. The part `sequence` has the same function.
-local function issue_tokens(key, block, us, _, top, lanes, quarantine, run_id)
+-- if the tokens are exhausted. `lanes` has a member for each name, separated by spaces.
+-- The part `sequence` defines a function of the same name.
+local function issue_tokens(key, block, us, _sequence_ttl, top, lanes, quarantine, run_id)
   local token = top + 0
   if token >= 2 ^ 53 - 1 then return end
-  -- The short path, for one token in one lane. Several lanes are no member, and a server before 6.2 does not know GT.
+  -- The short path, for one token in one lane. It changes nothing for a list of several lanes, which matches no member, or on a
+  -- server before 6.2, which does not know GT.
   if block == '1' and redis.pcall('ZADD', key, 'XX', 'GT', 'CH', top, lanes) == 1 then return 'granted', token end
 
   local prefix, first_lane = string.match(lanes, '^(.-:)(%d+)')

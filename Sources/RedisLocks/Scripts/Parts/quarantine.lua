@@ -8,7 +8,7 @@ local function update_quarantine(record, length, run_id, is_durable, now)
   if is_durable then
     boot = redis.call('HMGET', record, 'rid', 'since', 'pause_end', 'kept', 'durable')
   else
-    boot = redis.call('HMGET', record, 'rid', 'since', 'pause_end')   -- each field adds 1.5 % to an ACQUIRE
+    boot = redis.call('HMGET', record, 'rid', 'since', 'pause_end')   -- fewer fields are faster
   end
   local process, since, pause_end, kept, durable = boot[1], tonumber(boot[2]), boot[3], boot[4], boot[5]
   local has_restarted = process ~= run_id

@@ -58,7 +58,7 @@ local function drop(queue, id)
   if id == queue.owner then queue.mine = false end
 end
 
--- Opens or closes the gate, and lets all keys expire with the last ticket.
+-- Sets or deletes the gate, and lets all keys expire with the last ticket.
 local function save(queue, us)
   local totals = queue.totals
   local has_gate = not queue.is_shut_out and not queue.is_broken

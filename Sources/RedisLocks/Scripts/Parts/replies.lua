@@ -1,7 +1,8 @@
 -- Part `replies`: a reply begins with its status, and ends with the server's time in us.
 --   {'granted', the last token of the block, us}
 --   {'passed', the last token that the node has accepted, us}: the owner has the names, but no token yet
---   {'held', ms left or -1 if unknown, a holder's name or '', us}; a waiter may also learn for how many us to be quiet, before the time
+--   {'held', ms left or -1 if unknown, a holder's name or '', us}
+--   {'held', ms left, a holder's name or '', for how many us the waiter should be quiet, us}
 --   {'held_by_tickets', ms left or -1 if unknown, us}
 --   {'paused', ms left, us}: a guard forbids all grants
 --   {'other_term', us}

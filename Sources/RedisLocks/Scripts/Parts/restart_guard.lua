@@ -7,7 +7,8 @@
 --   quarantine   its length in ms, or '0'. It needs the part `quarantine`, the server's `run_id`, and `durable` as '1' or '0'
 local function check_restart(record, known_pause, quarantine, run_id, durable, us)
   local now = (us - us % 1000) / 1000
-  local left, pause_end = 0
+  local left = 0
+  local pause_end
   if quarantine ~= '0' then
     left, pause_end = update_quarantine(record, quarantine, run_id, durable == '1', now)
   elseif known_pause == '' then

@@ -12,6 +12,7 @@ end
 
 -- A queue that has lost one of its keys counts as missing.
 local function read_totals(tickets, order, expiries)
-  local text = redis.call('EXISTS', tickets, order, expiries) == 3 and redis.call('HMGET', tickets, 'queue')[1]
+  local text = redis.call('EXISTS', tickets, order, expiries) == 3
+    and redis.call('HMGET', tickets, 'queue')[1]
   return text and cjson.decode(text)
 end

@@ -28,7 +28,7 @@ local function is_busy(list, us)
 end
 
 -- Lists the waiter. `older` is the claim of a waiter ahead of it, if there is one. Returns for how many us the waiter should be quiet,
--- which is most of the time that those ahead will take, and by how many ms it should follow a passed claimant that does not come.
+-- which is most of the time that those ahead will take, and how many ms to add to its wait if a passed claimant does not return.
 local function advise(list, waiter, older, held_ms, us)
   local added = redis.pcall('ZADD', list, 'NX', string.format('%.0f', waiter.since), waiter.client)
   if type(added) ~= 'number' then return 0, 0 end

@@ -41,7 +41,7 @@ extension OpenQueue {
         }
     }
 
-    func handOnRest(on redis: inout InMemoryRedis) {
+    func wakeNewestWaiter(on redis: inout InMemoryRedis) {
         if isUnfinished, let last = tickets.waiting.last { redis.publish(last.owner, on: last.ticket.channel) }
     }
 

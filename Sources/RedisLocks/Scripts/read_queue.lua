@@ -3,10 +3,10 @@
 -- KEYS  the four of the queue
 -- Reply {waiting, admitted, the first 100 holders}, each {token, weight, limit, ms left, metadata or nil, what follows the
 --       digits of its owner value}
--- luacheck: read globals read_field read_totals
+-- luacheck: read globals read_field
 local gate, tickets, order, expiries = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 
-local totals = read_totals(tickets, order, expiries)
+local totals = redis.call('EXISTS', tickets, order, expiries) == 3 and read_field(tickets, 'queue')
 if not totals then return {0, 0, {}} end
 local waiting, admitted, holders = totals.count - totals.admitted, totals.admitted, {}
 if admitted == 0 or redis.call('GET', gate) ~= totals.gate then return {waiting, 0, {}} end

@@ -6,9 +6,7 @@
 --
 -- Why it is safe: while the window is open, this process has granted the names to nobody who waits for its pause to end.
 -- luacheck: read globals EXTENDED NOT_OURS server_time may_reclaim read_field
-local n = (#KEYS - 1) / 3
-local names, record = KEYS, KEYS[#KEYS]
-local function queue_keys(i) return KEYS[n + 2 * i - 1], KEYS[n + 2 * i] end
+local keys, n, record = KEYS, (#KEYS - 1) / 3, KEYS[#KEYS]
 local owner, ttl, process = ARGV[1], ARGV[2], ARGV[3]
 
 local us = server_time()
@@ -26,14 +24,16 @@ local function has_only_waiters(holder, tickets, order)
 end
 
 for i = 1, n do
-  local holder = redis.call('GET', names[i])
-  if holder and holder ~= owner and not has_only_waiters(holder, queue_keys(i)) then return {NOT_OURS, us} end
+  local name, tickets, order = keys[i], keys[n + 2 * i - 1], keys[n + 2 * i]
+  local holder = redis.call('GET', name)
+  if holder and holder ~= owner and not has_only_waiters(holder, tickets, order) then return {NOT_OURS, us} end
 end
 for i = 1, n do
+  local name = keys[i]
   if ttl ~= '0' then
-    redis.call('SET', names[i], owner, 'PX', ttl)
-  elseif redis.call('GET', names[i]) == owner then
-    redis.call('DEL', names[i])
+    redis.call('SET', name, owner, 'PX', ttl)
+  elseif redis.call('GET', name) == owner then
+    redis.call('DEL', name)
   end
 end
 return {EXTENDED, us}

@@ -2,11 +2,6 @@
 -- gate of a queue, which begins with 'tickets:'.
 -- luacheck: ignore 211
 
--- Returns what follows the digits of an owner value that has a holder's name.
-local function holder_name(value)
-  return string.find(string.sub(value, 1, 48), '^%x+:holder:$') and string.sub(value, 41, 304)
-end
-
 -- Returns the refusal if others hold any of the first n names, with the longest wait. A user who may not read the names could not
 -- release them, and fails here.
 local function check_names(names, n, owner, us)
@@ -16,7 +11,7 @@ local function check_names(names, n, owner, us)
     if value and value ~= owner then
       local left = redis.call('PTTL', names[i])
       if not wait or left < 0 or (wait >= 0 and left > wait) then wait = left end
-      holder = holder_name(value) or holder
+      if string.find(string.sub(value, 1, 48), '^%x+:holder:$') then holder = string.sub(value, 41, 304) end
     end
   end
   if not wait then return end

@@ -1,5 +1,5 @@
 -- Part `queue`: changes the keys of a queue. The totals and the caller's own ticket, `mine`, are written only by `save`.
--- luacheck: ignore 211, read globals read_field read_totals
+-- luacheck: ignore 211, read globals read_field
 
 -- An admitted ticket's score is this plus its limit.
 local ADMITTED = -2 ^ 32
@@ -18,7 +18,8 @@ end
 
 -- `holder` is the gate's value. `totals` and `mine` are false if they do not exist.
 local function open_queue(gate, tickets, order, expiries, owner)
-  local holder, totals = redis.call('GET', gate), read_totals(tickets, order, expiries)
+  local holder = redis.call('GET', gate)
+  local totals = redis.call('EXISTS', tickets, order, expiries) == 3 and read_field(tickets, 'queue')
   local mine = totals and read_field(tickets, owner)
   return {gate = gate, tickets = tickets, order = order, expiries = expiries, owner = owner, holder = holder, totals = totals, mine = mine}
 end

@@ -1,5 +1,5 @@
 -- Part `taking`: a ticket's token, or its place if it has to wait.
--- luacheck: ignore 211, read globals ADMITTED digits member_at score_at holder_name
+-- luacheck: ignore 211, read globals ADMITTED digits member_at score_at check_names
 
 -- A token that this node has refused is only `proposed`, until a renewal shows that other nodes have accepted it.
 local function set_token(ticket, status, token, top)
@@ -24,15 +24,16 @@ end
 -- Returns the reply for a ticket that has to wait.
 local function describe_place(queue, us)
   local mine, admitted = queue.mine, queue.totals.admitted
-  local wait, first = score_at(queue.expiries, '0') - math.floor(us / 1000), ''
-  if queue.is_shut_out then
-    local left = redis.call('PTTL', queue.gate)
+  local wait, holder = score_at(queue.expiries, '0') - math.floor(us / 1000), ''
+  local plain_lock = queue.is_shut_out and check_names({queue.gate}, 1, nil, us)
+  if plain_lock then
+    local status, left, name = unpack(plain_lock)
     if left >= 0 then wait = math.min(wait, left) end
-    first = queue.holder
+    if status == 'held' then holder = name end
   elseif admitted > 0 then
-    first = member_at(queue.order, '0')
+    holder = string.sub(member_at(queue.order, '0'), 41, 304)
   end
   local position = math.max(redis.call('ZRANK', queue.order, queue.owner) - admitted + 1, 1)
   return {'queued', mine.number, queue.is_unfinished and 0 or wait + 1, position, queue.is_shut_out and 1 or 0,
-          mine.channel ~= '' and 1 or 0, holder_name(first) or '', us}
+          mine.channel ~= '' and 1 or 0, holder, us}
 end

@@ -3,16 +3,10 @@
 --   tickets   a hash of JSON values: each owner's ticket, and the totals in the field 'queue'
 --   order     a sorted set of the owners: first the admitted ones by their limits, then the waiting ones by their numbers
 --   expiries  a sorted set of the owners by the ms at which their tickets expire
+-- A queue that has lost one of the last three counts as missing.
 -- luacheck: ignore 211
 
 local function read_field(tickets, field)
   local text = redis.call('HMGET', tickets, field)[1]
-  return text and cjson.decode(text)
-end
-
--- A queue that has lost one of its keys counts as missing.
-local function read_totals(tickets, order, expiries)
-  local text = redis.call('EXISTS', tickets, order, expiries) == 3
-    and redis.call('HMGET', tickets, 'queue')[1]
   return text and cjson.decode(text)
 end

@@ -39,11 +39,24 @@ package struct RedisCommand: Sendable, Equatable, CustomStringConvertible, Custo
         argument.withUnsafeBufferPointer { appendBulk($0) }
     }
 
-    private mutating func appendBulk(_ argument: UnsafeBufferPointer<UInt8>) {
-        bytes.append(UInt8(ascii: "$"))
-        appendDigits(of: argument.count)
+    /// Appends one argument that has two pieces, without allocating a string for it.
+    package mutating func append(_ head: Substring.UTF8View, followedBy tail: String) {
+        let count: Int = head.count + tail.utf8.count
+        beginBulk(of: count)
+        bytes.append(contentsOf: head)
+        bytes.append(contentsOf: tail.utf8)
         endLine()
-        ranges.append(bytes.count..<bytes.count + argument.count)
+    }
+
+    private mutating func beginBulk(of count: Int) {
+        bytes.append(UInt8(ascii: "$"))
+        appendDigits(of: count)
+        endLine()
+        ranges.append(bytes.count..<bytes.count + count)
+    }
+
+    private mutating func appendBulk(_ argument: UnsafeBufferPointer<UInt8>) {
+        beginBulk(of: argument.count)
         bytes.append(contentsOf: argument)
         endLine()
     }

@@ -67,7 +67,7 @@ struct RedisNodeAdmin {
         case .lanes(let isGuarded):
             RedisCommand(
                 "ZSCORE", keyspace.lanesKey,
-                Keyspace.lanePrefix(runID: facts.runID, isGuarded: isGuarded) + String(name.lane))
+                Keyspace.laneMember(name.lane, of: Keyspace.laneProcess(runID: facts.runID, isGuarded: isGuarded)))
         // Any cheap command will do, but in a Cluster it must not be redirected.
         case nil where facts.isCluster: RedisCommand("PING")
         case nil: RedisCommand("HMGET", keyspace.bootKey, "fence")

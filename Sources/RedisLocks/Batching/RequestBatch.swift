@@ -116,8 +116,8 @@ struct RequestBatch {
             for member in members { command.append(bytes: member.owner.bytes) }
             guard hasLanes else { return }
             for member in members { command.append(member.top) }
-            let prefix: String = Keyspace.lanePrefix(runID: runID, isGuarded: topology.hasQuarantine)
-            for member in members { command.append(prefix + String(member.name.lane)) }
+            let process: Substring.UTF8View = Keyspace.laneProcess(runID: runID, isGuarded: topology.hasQuarantine)
+            for member in members { command.append(lane: member.name.lane, of: process) }
         }
     }
 

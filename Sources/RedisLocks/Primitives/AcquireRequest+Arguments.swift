@@ -34,7 +34,8 @@ extension AcquireRequest {
         command.append(flag: isDurable)
         guard top > 0 || needsExpiryOrTerm else { return }
         command.append(top)
-        command.append(top > 0 ? Self.lanes(of: names, runID: facts.runID, isGuarded: rule.quarantine > 0) : "")
+        appendLanes(
+            of: names, in: Keyspace.laneProcess(runID: facts.runID, isGuarded: rule.quarantine > 0), to: &command)
         guard needsExpiryOrTerm else { return }
         command.append(optional: facts.isCluster ? Keyspace.sequenceExpiry : nil)
         guard let term else { return }
@@ -42,15 +43,18 @@ extension AcquireRequest {
         command.append(term.pauseEnd)
     }
 
-    /// A request without names uses the first lane, so that it still creates the lanes.
-    private static func lanes(of names: [LockName], runID: String, isGuarded: Bool) -> String {
-        let prefix: String = Keyspace.lanePrefix(runID: runID, isGuarded: isGuarded)
-        guard names.count > 1 else { return prefix + String(names.first?.lane ?? 0) }
-        return names.map { prefix + String($0.lane) }.joined(separator: " ")
+    private func appendLanes(of names: [LockName], in process: Substring.UTF8View, to command: inout RedisCommand) {
+        guard top > 0 else { return command.append("") }
+        // A request without names uses the first lane, so that it still creates the lanes.
+        guard names.count > 1 else { return command.append(lane: names.first?.lane ?? 0, of: process) }
+        command.append(names.map { Keyspace.laneMember($0.lane, of: process) }.joined(separator: " "))
     }
 }
 
 extension RedisCommand {
+    /// Appends ``Keyspace/laneMember(_:of:)`` without allocating it.
+    mutating func append(lane: Int, of process: Substring.UTF8View) { append(process, followedBy: ":" + String(lane)) }
+
     mutating func append(flag: Bool) { append(flag ? "1" : "0") }
 
     /// The scripts read an empty argument as a missing number.

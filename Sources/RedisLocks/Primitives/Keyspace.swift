@@ -143,11 +143,13 @@ package final class Keyspace: Sendable, Equatable {
         return Int(hash % UInt32(lanes))
     }
 
-    /// What precedes a lane's number in its sorted-set member, for one server process. `Scripts/Parts/lanes.lua` says
-    /// why it depends on the restart guard.
-    static func lanePrefix(runID: String, isGuarded: Bool) -> String {
-        String(decoding: runID.utf8.dropFirst(isGuarded ? 0 : 16).prefix(16), as: UTF8.self) + ":"
+    /// How a server process is named in its lanes, which are the sorted-set members "process:lane".
+    /// `Scripts/Parts/lanes.lua` says why that depends on the restart guard.
+    static func laneProcess(runID: String, isGuarded: Bool) -> Substring.UTF8View {
+        runID.utf8.dropFirst(isGuarded ? 0 : 16).prefix(16)
     }
+
+    static func laneMember(_ lane: Int, of process: Substring.UTF8View) -> String { "\(Substring(process)):\(lane)" }
 
     /// The id of a sequence's entry that stands for a token.
     static func sequenceID(of token: Int64) -> String { "\(token / 1000)-\(token % 1000)" }

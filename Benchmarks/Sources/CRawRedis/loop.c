@@ -116,10 +116,12 @@ static int append(redisContext *context, const raw_command *command, const raw_l
     return append_spelt(context, command->count, arguments, lengths);
 }
 
-// Our script answers {1, token, ...}, or 2 when a rival's token came first. SET NX answers OK.
+// Our script answers {'granted', token, ...}, or 'passed' when a rival's token came first. SET NX answers OK.
 static int is_grant(const redisReply *reply) {
-    if (reply->type == REDIS_REPLY_ARRAY)
-        return reply->elements > 0 && reply->element[0]->type == REDIS_REPLY_INTEGER && reply->element[0]->integer >= 1;
+    if (reply->type == REDIS_REPLY_ARRAY) {
+        if (reply->elements == 0 || reply->element[0]->type != REDIS_REPLY_STRING) return 0;
+        return strcmp(reply->element[0]->str, "granted") == 0 || strcmp(reply->element[0]->str, "passed") == 0;
+    }
     return reply->type == REDIS_REPLY_STATUS;
 }
 

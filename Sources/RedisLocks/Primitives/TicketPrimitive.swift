@@ -2,10 +2,10 @@ import Hiredis
 
 /// Fair, shared and counted leases, and leaders: tickets in the queue of one name.
 struct TicketPrimitive: LockPrimitive {
-    private static let renew: RedisScript = RedisScript(source: LockScripts.ticketRenew)
-    private static let leave: RedisScript = RedisScript(source: LockScripts.ticketLeave)
-    private static let yield: RedisScript = RedisScript(source: LockScripts.ticketYield)
-    private static let reclaim: RedisScript = RedisScript(source: LockScripts.ticketReclaim)
+    private static let renew = RedisScript(source: LockScripts.ticketRenew)
+    private static let leave = RedisScript(source: LockScripts.ticketLeave)
+    private static let yield = RedisScript(source: LockScripts.ticketYield)
+    private static let reclaim = RedisScript(source: LockScripts.ticketReclaim)
     private static let readQueue = RedisScript(source: LockScripts.readQueue)
 
     let ticket: LockTicket

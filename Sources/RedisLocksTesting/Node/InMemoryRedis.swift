@@ -126,7 +126,7 @@ package struct ScriptError: Error {
     }
 
     static let wrongType = ScriptError("WRONGTYPE Operation against a key holding the wrong kind of value")
-    static let exhausted: ScriptError = ScriptError("EXHAUSTED fencing tokens")
+    static let exhausted = ScriptError("EXHAUSTED fencing tokens")
 }
 
 extension InMemoryRedis {
